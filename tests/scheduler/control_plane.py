@@ -101,12 +101,20 @@ class ControlPlane:
         self._apiserver = (
             *["apiserver", "--etcd-servers", url, "--etcd-cafile", str(folder / "ca.crt")],
             *["--etcd-certfile", str(folder / "apiserver.pem"), "--etcd-keyfile", str(folder / "apiserver.pem")],
-            *["--bind-address", self.address, "--metrics-address", "", "--workers", "1"],
+            *["--bind-address", self.address, "--metrics-address", "", *self._one_worker()],
             *["--socket", str(folder / "api.sock"), *self.tls("apiserver"), *self._apiserver_flags],
         )
         self.apiserver = self.start(*self._apiserver)
         async with self.connect() as api:
             await self._answers(api)
+
+    def _one_worker(self) -> list[str]:
+        """Return the flags for a single process. The apiserver of an old tree is one, and lacks the flag."""
+        if self._tree != ROOT:
+            usage = subprocess.check_output([self._python, "-m", "apiserver", "--help"], cwd=self._tree)
+            if b"--workers" not in usage:
+                return []
+        return ["--workers", "1"]
 
     def kill_apiserver(self) -> None:
         """Kill the apiserver with SIGKILL and start a new one."""
