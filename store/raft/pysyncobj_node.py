@@ -175,11 +175,22 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
                 # A heartbeat while a snapshot is being transferred. PySyncObj would commit entries that it has not
                 # compared.
                 message = {**message, "commit_index": min(message["commit_index"], self.raftCommitIndex)}
-        if message["type"] == "next_node_idx" and sender not in self._SyncObj__raftMatchIndex:
+        elif message["type"] == "next_node_idx":
+            self._receive_acknowledgement(sender, message)
             return
         self._SyncObj__onMessageReceived(sender, message)
         self._keep_suffix = False
         self._refresh_configuration()
+
+    def _receive_acknowledgement(self, sender: Node, message: dict[str, Any]) -> None:
+        if sender not in self._SyncObj__raftMatchIndex:
+            return
+        next_index = self._SyncObj__raftNextIndex
+        sent = next_index[sender]
+        self._SyncObj__onMessageReceived(sender, message)
+        if message["success"]:
+            # PySyncObj goes back to the acknowledged entry, and would send the entries in flight a second time.
+            next_index[sender] = max(next_index[sender], sent)
 
     def _skip_known_entries(self, message: dict[str, Any]) -> dict[str, Any]:
         """Return the message without the entries that are already in the journal.

@@ -123,7 +123,7 @@ class RaftProposer(Proposer):
         self._cycle_scheduled = False
         self._batch_delayed = False
         self._broadcast_commit = False
-        self._commit_broadcast_scheduled = False
+        self._commit_timer: asyncio.TimerHandle | None = None
         self._syncing = False
         self._when_durable: list[Callable[[], None]] = []
         self._stopped = False
@@ -395,6 +395,7 @@ class RaftProposer(Proposer):
             return
         if self._leader_reads.start_round() or node.last_index != last or self._broadcast_commit:
             node.send_entries()
+            self._cancel_commit_broadcast()
         elif node.raftCommitIndex != committed and not node.is_single_voter:
             # No caller is waiting, so let the next AppendEntries carry the commit index.
             self._schedule_commit_broadcast()
@@ -404,16 +405,18 @@ class RaftProposer(Proposer):
             self.wake()
 
     def _schedule_commit_broadcast(self) -> None:
-        if self._commit_broadcast_scheduled:
-            return
-        self._commit_broadcast_scheduled = True
+        if self._commit_timer is None:
+            self._commit_timer = self._loop.call_later(COMMIT_BROADCAST_DELAY_S, self._on_commit_timer)
 
-        def broadcast() -> None:
-            self._commit_broadcast_scheduled = False
-            self._broadcast_commit = True
-            self.wake()
+    def _cancel_commit_broadcast(self) -> None:
+        if self._commit_timer is not None:
+            self._commit_timer.cancel()
+            self._commit_timer = None
 
-        self._loop.call_later(COMMIT_BROADCAST_DELAY_S, broadcast)
+    def _on_commit_timer(self) -> None:
+        self._commit_timer = None
+        self._broadcast_commit = True
+        self.wake()
 
     def _on_synced(self, error: Exception | None) -> None:
         self._syncing = False

@@ -112,6 +112,22 @@ class Bench:
     def said(self, kind: str) -> list[Envelope]:
         return [envelope for envelope in self.sent if envelope.WhichOneof("message") == kind]
 
+    def indexes_sent(self, member: int) -> list[int]:
+        messages = [envelope.entries for envelope in self.said("entries") if envelope.destination == member]
+        return [entry.index for message in messages for entry in message.entries]
+
+    def acknowledge(self, member: int, index: int) -> None:
+        self.deliver(member, 1, stored=Stored(next_index=index + 1, success=True))
+
+    async def replicate(self) -> int:
+        """Commit a put with FRIEND's acknowledgement; return its index."""
+        index = self.node.last_index + 1
+        put = self.put()
+        await eventually(lambda: index in self.indexes_sent(FRIEND))
+        self.acknowledge(FRIEND, index)
+        await put
+        return index
+
     async def lead(self) -> None:
         """Make the member leader of the three, and commit the first entry of its term."""
         self.node.campaign()
@@ -225,6 +241,27 @@ async def test_a_write_is_sent_to_followers_during_the_sync(bench: Bench) -> Non
     bench.syncer.release()
     bench.deliver(FRIEND, 1, stored=Stored(next_index=bench.node.last_index + 1, success=True))
     assert (await asyncio.wait_for(put, 5)).error is None
+
+
+async def test_entries_in_flight_are_not_sent_again_after_an_acknowledgement(bench: Bench) -> None:
+    await bench.lead()
+    first, second = await bench.replicate(), await bench.replicate()
+    await eventually(lambda: second in bench.indexes_sent(OTHER))
+    bench.acknowledge(OTHER, first)
+    third = await bench.replicate()
+    await eventually(lambda: third in bench.indexes_sent(OTHER))
+    assert bench.indexes_sent(OTHER) == [first, second, third]
+
+
+async def test_followers_learn_of_the_last_commit_before_the_next_heartbeat(bench: Bench) -> None:
+    await bench.lead()
+    await bench.replicate()
+    last = await bench.replicate()
+
+    def informed() -> set[int]:
+        return {envelope.destination for envelope in bench.said("entries") if envelope.entries.commit == last}
+
+    await eventually(lambda: informed() == {FRIEND, OTHER})
 
 
 async def test_a_read_waits_for_the_confirmation_of_a_quorum(bench: Bench) -> None:
