@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from etcd.log_pb2 import LogEntry
 from etcd.peer_pb2 import (
     Command,
     CommandReply,
     Entries,
     Envelope,
-    Stored,
     TakeOver,
     Vote,
     VoteRequest,
@@ -23,11 +21,10 @@ def encode(message: Message, envelope: Envelope, *, transfer: bool) -> bool:
     """Write one of PySyncObj's messages into `envelope`. Return False for kinds that are never sent."""
     kind = message["type"]
     if kind == "append_entries":
-        envelope.entries.CopyFrom(_entries(message))
+        _encode_entries(message, envelope.entries)
     elif kind == "next_node_idx":
-        envelope.stored.CopyFrom(
-            Stored(next_index=message["next_node_idx"], reset=message["reset"], success=message["success"])
-        )
+        stored = envelope.stored
+        stored.next_index, stored.reset, stored.success = message["next_node_idx"], message["reset"], message["success"]
     elif kind == "request_vote":
         envelope.vote_request.CopyFrom(
             VoteRequest(
@@ -59,23 +56,23 @@ def encode(message: Message, envelope: Envelope, *, transfer: bool) -> bool:
     return True
 
 
-def _entries(message: Message) -> Entries:
-    entries = Entries(term=message["term"], commit=message["commit_index"])
+def _encode_entries(message: Message, entries: Entries) -> None:
+    entries.term = message["term"]
+    entries.commit = message["commit_index"]
     if "prevLogIdx" not in message:
         entries.snapshot_follows = True
-        return entries
+        return
     entries.previous_index = message["prevLogIdx"]
     entries.previous_term = message["prevLogTerm"]
     for command, index, term in message["entries"]:
-        entries.entries.append(LogEntry(index=index, term=term, command=command))
-    return entries
+        entries.entries.add(index=index, term=term, command=command)
 
 
 def decode(envelope: Envelope) -> Message | None:
     """Return the message in `envelope` in PySyncObj's format, or None if it is not one of PySyncObj's."""
     kind = envelope.WhichOneof("message")
     if kind == "entries":
-        return _append(envelope.entries)
+        return _decode_entries(envelope.entries)
     if kind == "stored":
         stored = envelope.stored
         return {
@@ -112,7 +109,7 @@ def decode(envelope: Envelope) -> Message | None:
     return None
 
 
-def _append(entries: Entries) -> Message:
+def _decode_entries(entries: Entries) -> Message:
     message: Message = {"type": "append_entries", "term": entries.term, "commit_index": entries.commit}
     if not entries.snapshot_follows:
         message["prevLogIdx"] = entries.previous_index

@@ -8,6 +8,7 @@ of them.
 
 from __future__ import annotations
 
+import functools
 import logging
 from collections.abc import Callable
 from typing import Any, Protocol
@@ -69,14 +70,19 @@ class _NoPoller:
         """Return at once."""
 
 
+class _MemberNode(int, Node):  # type: ignore[misc]
+    """A `Node` that is hashed and compared as its member ID. PySyncObj's own does both in Python, many times a tick."""
+
+
+@functools.lru_cache(maxsize=64)
 def node_of(member: int) -> Node:
     """Return PySyncObj's `Node` for a member ID."""
-    return Node(member)
+    return _MemberNode(member)
 
 
 def member_of(node: Node) -> int:
     """Return the member ID of PySyncObj's `Node`."""
-    return int(node.id)
+    return int(node)
 
 
 # Over 250 lines: PySyncObj can be changed by inheritance only, so all overrides are methods of this class.
@@ -198,7 +204,7 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         PySyncObj truncates its log behind the first entry of each message, and commits entries that it has not
         compared. A late or duplicate message would therefore remove entries that have been acknowledged since.
         """
-        journal = self._journal
+        journal = self._journal.entries
         first = journal[0][1]
         previous, previous_term = message["prevLogIdx"], message["prevLogTerm"]
         entries = message["entries"]
@@ -280,12 +286,12 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
     @property
     def last_index(self) -> int:
         """Index of the last entry in the log."""
-        return int(self._journal[-1][1])
+        return self._journal.entries[-1][1]
 
     @property
     def last_term(self) -> int:
         """Term of the last entry in the log."""
-        return int(self._journal[-1][2])
+        return self._journal.entries[-1][2]
 
     @property
     def is_single_voter(self) -> bool:
@@ -422,8 +428,18 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         return self._timing.election_s * (1 + self._random())
 
     @override
+    def _SyncObj__getCurrentLogIndex(self) -> int:
+        return self._journal.entries[-1][1]
+
+    @override
+    def _checkCommandsToApply(self) -> None:
+        # PySyncObj finds an empty queue by two readings of the clock, a lock and an exception.
+        if self._SyncObj__commandsQueue._FastQueue__queue:
+            super()._checkCommandsToApply()
+
+    @override
     def _SyncObj__applyLogEntries(self) -> bool:
-        journal = self._journal
+        journal = self._journal.entries
         while self._SyncObj__raftLastApplied < self._SyncObj__raftCommitIndex:
             index = self._SyncObj__raftLastApplied + 1
             command, _, term = journal[index - journal[0][1]]
@@ -444,8 +460,8 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
                 self._send_entries_to(node)
 
     def _send_entries_to(self, node: Node) -> None:
-        journal = self._journal
-        first, last = journal[0][1], self.last_index
+        journal = self._journal.entries
+        first, last = journal[0][1], journal[-1][1]
         following: int = self._SyncObj__raftNextIndex[node]
         message: dict[str, Any] = {
             "type": "append_entries",

@@ -121,6 +121,7 @@ class RaftProposer(Proposer):
         self._transferring = False
         self._is_leader = False
         self._cycle_scheduled = False
+        self._is_tick_due = False
         self._batch_delayed = False
         self._broadcast_commit = False
         self._commit_timer: asyncio.TimerHandle | None = None
@@ -366,6 +367,7 @@ class RaftProposer(Proposer):
         While a sync is under way, messages and proposals wait for the next cycle.
         """
         self._cycle_scheduled = False
+        self._is_tick_due = True
         if self._syncing or self._stopped or self.failed.done():
             return
         try:
@@ -386,6 +388,7 @@ class RaftProposer(Proposer):
 
     def _tick(self) -> None:
         node = self.node
+        self._is_tick_due = False
         last, committed = node.last_index, node.raftCommitIndex
         self._transport.run_pre_vote()
         node.tick()
@@ -430,7 +433,9 @@ class RaftProposer(Proposer):
         except Exception as raised:
             self._fail_member(raised)
             return
-        self._cycle()
+        # With other voters, the local sync alone commits nothing.
+        if self._is_tick_due or self.node.is_single_voter:
+            self._cycle()
 
     def _on_durable(self) -> None:
         self._transport.flush()

@@ -76,9 +76,16 @@ class RaftTransport(Transport):  # type: ignore[misc]
 
     @override
     def send(self, node: Node, message: Message) -> bool:
-        envelope = self._envelope(member_of(node))
+        member = member_of(node)
+        envelope = self._envelope(member)
         if not encode(message, envelope, transfer=self._is_transfer_target):
             return False
+        if message["type"] == "append_entries":
+            envelope.round = self._read_index_round
+            self._entries.setdefault(member, []).append(envelope)
+            return True
+        if message["type"] == "next_node_idx":
+            envelope.round = self._round_to_acknowledge
         self._enqueue(envelope)
         return True
 
@@ -88,12 +95,6 @@ class RaftTransport(Transport):  # type: ignore[misc]
         )
 
     def _enqueue(self, envelope: Envelope) -> None:
-        if envelope.HasField("entries"):
-            envelope.round = self._read_index_round
-            self._entries.setdefault(envelope.destination, []).append(envelope)
-            return
-        if envelope.HasField("stored"):
-            envelope.round = self._round_to_acknowledge
         self._after_sync.setdefault(envelope.destination, []).append(envelope)
 
     def flush_entries(self) -> None:
@@ -120,25 +121,23 @@ class RaftTransport(Transport):  # type: ignore[misc]
         """Pass received messages to the node, except those that are stale or invalid."""
         arrived, self._inbox = self._inbox, []
         for envelope in arrived:
-            reason = self._rejection_reason(envelope)
+            kind, sender = envelope.WhichOneof("message"), envelope.sender
+            reason = self._rejection_reason(envelope, kind, sender)
             if reason is not None:
                 self.dropped[reason] += 1
                 continue
-            self._dispatch(envelope)
+            self._dispatch(envelope, kind, sender)
 
-    def _rejection_reason(self, envelope: Envelope) -> str | None:
+    def _rejection_reason(self, envelope: Envelope, kind: str | None, sender: int) -> str | None:
         """Return why an envelope must be dropped, or None."""
         node = self.node
-        kind = envelope.WhichOneof("message")
-        sender = envelope.sender
         if envelope.cluster_id != self._cluster:
             return "wrong cluster"
         if envelope.destination != self._member:
             return "wrong destination"
         if sender in node.configuration.removed or sender == self._member:
             return "sender is not a member"
-        voters = node.configuration.voters()
-        if kind in ("vote", "would_vote") and sender not in voters:
+        if kind in ("vote", "would_vote") and sender not in node.configuration.voters():
             return "vote from a non-voter"
         if kind in ("entries", "vote_request") and envelope.term < node.raftCurrentTerm:
             stale = self._envelope(sender)
@@ -164,10 +163,8 @@ class RaftTransport(Transport):  # type: ignore[misc]
             return True
         return self._clock() - self._leader_contact < self._leader_timeout_s
 
-    def _dispatch(self, envelope: Envelope) -> None:
+    def _dispatch(self, envelope: Envelope, kind: str | None, sender: int) -> None:
         node = self.node
-        kind = envelope.WhichOneof("message")
-        sender = envelope.sender
         if kind == "stale_term":
             node.step_down(envelope.term)
         elif kind == "would_you_vote":

@@ -21,12 +21,16 @@ SNAPSHOT_PLACEHOLDER = b"\x7f"
 
 
 class DurableJournal(Journal):  # type: ignore[misc]
-    """The log in memory, and the part of it that is not written yet."""
+    """The log in memory, and the part of it that is not written yet.
+
+    Attributes:
+        entries: the log, for reading only.
+    """
 
     def __init__(self, wal: WriteAheadLog, entries: list[Entry], state: HardState) -> None:
         """Create the journal from recovered state. `entries` must not be empty when PySyncObj starts."""
         self._wal = wal
-        self._entries = entries
+        self.entries = entries
         self._state = state
         self._unwritten: list[Entry] = []
         self._cut_from = 0
@@ -39,13 +43,13 @@ class DurableJournal(Journal):  # type: ignore[misc]
     @override
     def add(self, command: bytes, idx: int, term: int) -> None:
         entry = (command, idx, term)
-        self._entries.append(entry)
+        self.entries.append(entry)
         self._unwritten.append(entry)
         self.bytes_held += len(command)
 
     @override
     def clear(self) -> None:
-        self._entries.clear()
+        self.entries.clear()
         self._unwritten.clear()
         self._cut_from = 0
         self._restart = True
@@ -53,29 +57,29 @@ class DurableJournal(Journal):  # type: ignore[misc]
 
     @override
     def deleteEntriesFrom(self, entryFrom: int) -> None:
-        if entryFrom >= len(self._entries):
+        if entryFrom >= len(self.entries):
             return
-        index = self._entries[entryFrom][1]
-        self.bytes_held -= sum(len(entry[0]) for entry in self._entries[entryFrom:])
-        del self._entries[entryFrom:]
+        index = self.entries[entryFrom][1]
+        self.bytes_held -= sum(len(entry[0]) for entry in self.entries[entryFrom:])
+        del self.entries[entryFrom:]
         self._unwritten = [entry for entry in self._unwritten if entry[1] < index]
         self._cut_from = min(self._cut_from, index) if self._cut_from else index
 
     @override
     def deleteEntriesTo(self, entryTo: int) -> None:
-        self.bytes_held -= sum(len(entry[0]) for entry in self._entries[:entryTo])
-        del self._entries[:entryTo]
+        self.bytes_held -= sum(len(entry[0]) for entry in self.entries[:entryTo])
+        del self.entries[:entryTo]
 
     @overload
     def __getitem__(self, item: int) -> Entry: ...
     @overload
     def __getitem__(self, item: slice) -> list[Entry]: ...
     def __getitem__(self, item: Any) -> Any:
-        return self._entries[item]
+        return self.entries[item]
 
     @override
     def __len__(self) -> int:
-        return len(self._entries)
+        return len(self.entries)
 
     @override
     def setRaftCommitIndex(self, raftCommitIndex: int) -> None:
@@ -83,7 +87,7 @@ class DurableJournal(Journal):  # type: ignore[misc]
 
     @override
     def getRaftCommitIndex(self) -> int:
-        return max(1, min(self._state.commit, self._entries[-1][1])) if self._entries else 1
+        return max(1, min(self._state.commit, self.entries[-1][1])) if self.entries else 1
 
     @override
     def setCurrentTerm(self, term: int, votedForNodeId: int | None) -> None:
@@ -130,20 +134,20 @@ class DurableJournal(Journal):  # type: ignore[misc]
 
     def bytes_since(self, index: int) -> int:
         """Return the approximate size of the entries after `index`."""
-        if not self._entries:
+        if not self.entries:
             return 0
-        behind = self._entries[-1][1] - index
-        return int(self.bytes_held * min(1.0, behind / len(self._entries)))
+        behind = self.entries[-1][1] - index
+        return int(self.bytes_held * min(1.0, behind / len(self.entries)))
 
     def first_index_within(self, index: int, size: int) -> int:
         """Return the first index from which the entries before `index` take at most `size` bytes."""
-        for command, position, _ in reversed(self._entries):
+        for command, position, _ in reversed(self.entries):
             if position >= index:
                 continue
             size -= len(command)
             if size < 0:
                 return position + 1
-        return self._entries[0][1] if self._entries else index
+        return self.entries[0][1] if self.entries else index
 
     def remove_files_before(self, index: int) -> None:
         """Delete log files that hold only entries below `index`. Raises OSError."""

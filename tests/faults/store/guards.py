@@ -227,7 +227,7 @@ GUARDS = [
         "4",
         "only voters vote",
         "raft/transport.py",
-        'if kind in ("vote", "would_vote") and sender not in voters:',
+        'if kind in ("vote", "would_vote") and sender not in node.configuration.voters():',
         "if False:",
         (f"{HAZARDS}::test_4_a_vote_counts_once_and_only_from_a_voter",),
     ),
