@@ -13,13 +13,9 @@ from store.state_machine import ApplyResult
 BATCH_BYTES_MAX = 1024 * 1024
 QUEUED_PROPOSALS_MAX = 20_000
 REQUEST_TIMEOUT_S = 7.0
-# When the last batch had at least this many proposals, the next one waits for a moment per proposal in the last one, so
-# that concurrent callers share a log entry and a sync. A single client never waits.
-BATCH_DELAY_PROPOSALS_MIN = 2
+# Longest wait of a batch for more proposals: a moment for each proposal of the last batch, up to a limit.
 BATCH_DELAY_PER_PROPOSAL_S = 0.00015
-BATCH_DELAY_MAX_S = 0.001
-# With other voters, each log entry also costs a message to all of them.
-BATCH_DELAY_CLUSTER_MAX_S = 0.002
+BATCH_DELAY_MAX_S = 0.002
 
 
 class _PendingBatch:
@@ -33,15 +29,24 @@ class _PendingBatch:
 
 
 class ProposalQueue:
-    """Queued proposals, and the batches that are in the log and not applied yet."""
+    """Queued proposals, and the batches that are in the log and not applied yet.
 
-    def __init__(self, member: int, first_batch: int, clock: Callable[[], float]) -> None:
+    A log entry costs a sync on every member, so concurrent callers should share one. Callers tend to return with their
+    next write: a batch is due when the last one is applied and as many proposals are queued as it had, or after a short
+    delay. A single client never waits.
+
+    Attributes:
+        is_batch_due: whether the queued proposals should go into the log now.
+    """
+
+    def __init__(self, member: int, first_batch: int, clock: Callable[[], float], wake: Callable[[], None]) -> None:
         """Create an empty queue.
 
         Args:
             member: the member ID, written into each batch as its origin.
             first_batch: number of the first batch. Batch numbers of earlier processes of this member must not recur.
             clock: monotonic seconds.
+            wake: called when a batch becomes due.
         """
         self._member = member
         self._next_batch = first_batch
@@ -52,10 +57,9 @@ class ProposalQueue:
         self._oldest = 0.0
         self._last_batch_size = 0
         self._pending: dict[int, _PendingBatch] = {}
-
-    def __len__(self) -> int:
-        """Number of proposals that are not in a batch yet."""
-        return len(self._proposals)
+        self._wake = wake
+        self._delay: asyncio.TimerHandle | None = None
+        self.is_batch_due = False
 
     def add(self, proposal: bytes) -> asyncio.Future[ApplyResult]:
         """Queue a serialized element of `Batch.proposals`. Raises TooManyRequests."""
@@ -66,19 +70,34 @@ class ProposalQueue:
         future: asyncio.Future[ApplyResult] = self._loop.create_future()
         self._proposals.append(proposal)
         self._futures.append(future)
+        self._schedule_batch()
         return future
 
-    def batch_delay_s(self, *, single_voter: bool) -> float:
-        """Return how long to wait for more proposals before the next batch."""
-        if self._last_batch_size < BATCH_DELAY_PROPOSALS_MIN:
-            return 0.0
-        longest = BATCH_DELAY_MAX_S if single_voter else BATCH_DELAY_CLUSTER_MAX_S
-        return min(longest, self._last_batch_size * BATCH_DELAY_PER_PROPOSAL_S)
+    def _schedule_batch(self) -> None:
+        if self.is_batch_due or not self._proposals:
+            return
+        if not self._pending and len(self._proposals) >= self._last_batch_size:
+            self._mark_due()
+        elif self._delay is None:
+            delay_s = min(BATCH_DELAY_MAX_S, self._last_batch_size * BATCH_DELAY_PER_PROPOSAL_S)
+            self._delay = self._loop.call_later(delay_s, self._mark_due)
+
+    def _mark_due(self) -> None:
+        self.is_batch_due = True
+        self._wake()
+
+    def _take_queued(self) -> tuple[list[bytes], list[asyncio.Future[ApplyResult]]]:
+        if self._delay is not None:
+            self._delay.cancel()
+            self._delay = None
+        self.is_batch_due = False
+        queued = self._proposals, self._futures
+        self._proposals, self._futures = [], []
+        return queued
 
     def take_batches(self) -> Iterator[tuple[int, bytes]]:
         """Turn everything queued into batches; yield number and serialized `Batch` of each."""
-        proposals, futures = self._proposals, self._futures
-        self._proposals, self._futures = [], []
+        proposals, futures = self._take_queued()
         self._last_batch_size = len(proposals)
         begin, size = 0, 0
         for position, proposal in enumerate(proposals):
@@ -108,6 +127,7 @@ class ProposalQueue:
         for future, result in zip(pending.futures, results, strict=True):
             if not future.done():
                 future.set_result(result)
+        self._schedule_batch()
 
     def fail(self, number: int, error: StoreError) -> None:
         """Fail the callers of a batch."""
@@ -132,7 +152,7 @@ class ProposalQueue:
         self._fail_queued(error)
 
     def _fail_queued(self, error: StoreError) -> None:
-        futures, self._futures, self._proposals = self._futures, [], []
+        _, futures = self._take_queued()
         fail_futures(futures, error)
 
 

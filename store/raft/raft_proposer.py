@@ -113,7 +113,7 @@ class RaftProposer(Proposer):
         self._clock = clock
         self._ask = ask
         self._loop = asyncio.get_running_loop()
-        self._queue = ProposalQueue(member, first_batch, clock)
+        self._queue = ProposalQueue(member, first_batch, clock, self.wake)
         self._leader_reads = LeaderReads(self.node, transport)
         self._follower_reads = FollowerReads(self._ask_read_index, lambda: replica.state_machine.applied)
         self._leadership_listeners: list[Callable[[bool], None]] = []
@@ -122,7 +122,6 @@ class RaftProposer(Proposer):
         self._is_leader = False
         self._cycle_scheduled = False
         self._is_tick_due = False
-        self._batch_delayed = False
         self._broadcast_commit = False
         self._commit_timer: asyncio.TimerHandle | None = None
         self._syncing = False
@@ -162,9 +161,7 @@ class RaftProposer(Proposer):
             raise Stopped
         # A `Proposal` inside a `Batch`, encoded by hand because the request is serialized already.
         inner = bytes((kind << 3 | 2,)) + varint(len(request))
-        future = self._queue.add(b"\x1a" + varint(len(inner) + len(request)) + inner + request)
-        self._schedule_batch()
-        return await future
+        return await self._queue.add(b"\x1a" + varint(len(inner) + len(request)) + inner + request)
 
     @override
     async def barrier(self) -> None:
@@ -336,20 +333,6 @@ class RaftProposer(Proposer):
             self._cycle_scheduled = True
             self._loop.call_soon(self._cycle)
 
-    def _schedule_batch(self) -> None:
-        if self._cycle_scheduled or self._batch_delayed:
-            return
-        delay = self._queue.batch_delay_s(single_voter=self.node.is_single_voter)
-        if not delay:
-            self.wake()
-            return
-        self._batch_delayed = True
-        self._loop.call_later(delay, self._end_batch_delay)
-
-    def _end_batch_delay(self) -> None:
-        self._batch_delayed = False
-        self.wake()
-
     def _on_timer(self) -> None:
         if self._stopped:
             return
@@ -372,7 +355,7 @@ class RaftProposer(Proposer):
             return
         try:
             self._transport.process_inbox()
-            if self._queue and self.node.leader is not None and not self._transferring:
+            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
                 self._submit_batches()
             if not self._journal.is_dirty:
                 self._tick()

@@ -14,9 +14,10 @@ from typing import Protocol
 
 from typing_extensions import override
 
-# A sync of this many seconds takes about as long as handing it to a thread and back on a busy machine.
-QUICK_S = 0.0005
-QUICK_IN_A_ROW = 8
+# Syncs that take less on average run in the event loop. The time includes waiting for a processor on a busy machine.
+QUICK_S = 0.002
+# Weight of the last sync in the moving average: one of 16 ms sends the next ones to the thread.
+LAST_SYNC_WEIGHT = 1 / 8
 
 Done = Callable[[Exception | None], None]
 
@@ -37,19 +38,20 @@ class Syncer(Protocol):
 
 
 class ThreadSyncer(Syncer):
-    """Runs syncs in a thread or, after QUICK_IN_A_ROW quick ones, in the event loop until one is slow."""
+    """Runs syncs in the event loop while they are quick on average, and otherwise in a thread."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, clock: Callable[[], float]) -> None:
         self._loop = loop
         self._clock = clock
-        self._quick = 0
+        # An unknown disk counts as slow.
+        self._average_s = 2 * QUICK_S
         self._queue: SimpleQueue[tuple[Callable[[], object], Done] | None] = SimpleQueue()
         self._thread = threading.Thread(target=self._serve, name="syncer", daemon=True)
         self._thread.start()
 
     @override
     def run(self, work: Callable[[], object], done: Done) -> None:
-        if self._quick >= QUICK_IN_A_ROW:
+        if self._average_s < QUICK_S:
             self._loop.call_soon(done, self._do(work))
         else:
             self._queue.put((work, done))
@@ -66,7 +68,7 @@ class ThreadSyncer(Syncer):
             work()
         except Exception as raised:
             error = raised
-        self._quick = self._quick + 1 if self._clock() - begun < QUICK_S else 0
+        self._average_s += (self._clock() - begun - self._average_s) * LAST_SYNC_WEIGHT
         return error
 
     def _serve(self) -> None:

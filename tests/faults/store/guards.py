@@ -178,7 +178,7 @@ GUARDS = [
             return
         try:
             self._transport.process_inbox()
-            if self._queue and self.node.leader is not None and not self._transferring:
+            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
                 self._submit_batches()
             if not self._journal.is_dirty:
                 self._tick()""",
@@ -186,7 +186,7 @@ GUARDS = [
             return
         try:
             self._transport.process_inbox()
-            if self._queue and self.node.leader is not None and not self._transferring:
+            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
                 self._submit_batches()
             if True:
                 self._tick()""",
