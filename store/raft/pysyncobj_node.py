@@ -189,14 +189,16 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         self._refresh_configuration()
 
     def _receive_acknowledgement(self, sender: Node, message: dict[str, Any]) -> None:
-        if sender not in self._SyncObj__raftMatchIndex:
+        next_index, match_index = self._SyncObj__raftNextIndex, self._SyncObj__raftMatchIndex
+        if sender not in match_index:
             return
-        next_index = self._SyncObj__raftNextIndex
-        sent = next_index[sender]
+        sent, matched = next_index[sender], match_index[sender]
         self._SyncObj__onMessageReceived(sender, message)
-        if message["success"]:
+        if match_index[sender] > matched:
             # PySyncObj goes back to the acknowledged entry, and would send the entries in flight a second time.
             next_index[sender] = max(next_index[sender], sent)
+            # Keep the followers in the order of their acknowledgements, for `send_entries_to_quorum`.
+            match_index[sender] = match_index.pop(sender)
 
     def _skip_known_entries(self, message: dict[str, Any]) -> dict[str, Any]:
         """Return the message without the entries that are already in the journal.
@@ -238,6 +240,14 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
     def send_entries(self) -> None:
         """Send the other members the entries that they lack."""
         self._SyncObj__sendAppendEntries()
+
+    def send_entries_to_quorum(self) -> None:
+        """Send entries to as few followers as a commit needs: those that acknowledged the most, and did so first."""
+        voters, match_index = self._SyncObj__otherNodes, self._SyncObj__raftMatchIndex
+        reachable = [node for node in match_index if node in voters and node in self._SyncObj__connectedNodes]
+        reachable.sort(key=match_index.get, reverse=True)
+        for node in reachable[: (len(voters) + 1) // 2]:
+            self._send_entries_to(node)
 
     # -- elections ---------------------------------------------------------------------------------------------
 

@@ -38,6 +38,7 @@ from store.raft.proposal_queue import REQUEST_TIMEOUT_S, ProposalQueue
 from store.raft.proposer import Proposer, RaftStatus
 from store.raft.pysyncobj_node import PySyncObjNode, Timing, member_of, node_of
 from store.raft.read_index import FollowerReads, LeaderReads
+from store.raft.replication import Replication
 from store.raft.transport import RaftTransport
 from store.replica import Replica
 from store.state_machine import ApplyResult, StateMachine
@@ -45,8 +46,6 @@ from store.state_machine import ApplyResult, StateMachine
 log = structlog.get_logger(__name__)
 
 SINGLE_VOTER_TICK_S = 0.5
-# Longest delay of the message that tells followers of a new commit index when no caller waits for it.
-COMMIT_BROADCAST_DELAY_S = 0.005
 # A learner can be promoted when it has this share of the leader's log.
 LEARNER_READY_RATIO = 0.9
 
@@ -62,8 +61,8 @@ _REJECTIONS: dict[int, type[StoreError]] = {
 Ask = Callable[[int, Question], Awaitable[Answer]]
 
 
-# Over 250 lines: one loop with one set of flags decides what may happen while the journal is being written. Proposals
-# and reads, which have state of their own, are in `proposal_queue` and `read_index`.
+# Over 250 lines: one loop with one set of flags decides what may happen while the journal is being written. Proposals,
+# reads and replication have state of their own, and are in `proposal_queue`, `read_index` and `replication`.
 class RaftProposer(Proposer):
     """The Proposer over PySyncObj.
 
@@ -114,6 +113,7 @@ class RaftProposer(Proposer):
         self._ask = ask
         self._loop = asyncio.get_running_loop()
         self._queue = ProposalQueue(member, first_batch, clock, self.wake)
+        self._replication = Replication(self.node, clock, self.wake)
         self._leader_reads = LeaderReads(self.node, transport)
         self._follower_reads = FollowerReads(self._ask_read_index, lambda: replica.state_machine.applied)
         self._leadership_listeners: list[Callable[[bool], None]] = []
@@ -122,8 +122,6 @@ class RaftProposer(Proposer):
         self._is_leader = False
         self._cycle_scheduled = False
         self._is_tick_due = False
-        self._broadcast_commit = False
-        self._commit_timer: asyncio.TimerHandle | None = None
         self._syncing = False
         self._when_durable: list[Callable[[], None]] = []
         self._stopped = False
@@ -190,9 +188,11 @@ class RaftProposer(Proposer):
         """Return the index up to which a follower must apply the log to serve a linearizable read. Raises NotLeader."""
         if not self.node.has_committed_in_term:
             raise NotLeader
+        # Taken before the round, whose messages carry it: the follower need not wait for a later one.
+        index = int(self.node.raftCommitIndex)
         if not self.node.is_single_voter:
             await self._confirm_leadership()
-        return int(self.node.raftCommitIndex)
+        return index
 
     async def _confirm_leadership(self) -> None:
         confirmed = self._leader_reads.confirm()
@@ -355,8 +355,6 @@ class RaftProposer(Proposer):
             return
         try:
             self._transport.process_inbox()
-            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
-                self._submit_batches()
             if not self._journal.is_dirty:
                 self._tick()
                 self._transport.flush_entries()
@@ -373,36 +371,25 @@ class RaftProposer(Proposer):
         node = self.node
         self._is_tick_due = False
         last, committed = node.last_index, node.raftCommitIndex
+        local_entries = self._submit_batches()
         self._transport.run_pre_vote()
         node.tick()
         self._notify_leadership()
         if node.state != raft.LEADER:
             self._leader_reads.fail(LeaderChanged())
             return
-        if self._leader_reads.start_round() or node.last_index != last or self._broadcast_commit:
-            node.send_entries()
-            self._cancel_commit_broadcast()
+        # Entries of other members go to all, because their callers wait until that member has applied them.
+        has_forwarded_entries = node.last_index > last + local_entries
+        if self._leader_reads.start_round() or has_forwarded_entries or self._replication.is_broadcast_due:
+            self._replication.broadcast()
+        elif local_entries:
+            self._replication.replicate()
         elif node.raftCommitIndex != committed and not node.is_single_voter:
             # No caller is waiting, so let the next AppendEntries carry the commit index.
-            self._schedule_commit_broadcast()
-        self._broadcast_commit = False
+            self._replication.schedule_broadcast()
         self._leader_reads.complete()
         if self._leader_reads.can_start_round:
             self.wake()
-
-    def _schedule_commit_broadcast(self) -> None:
-        if self._commit_timer is None:
-            self._commit_timer = self._loop.call_later(COMMIT_BROADCAST_DELAY_S, self._on_commit_timer)
-
-    def _cancel_commit_broadcast(self) -> None:
-        if self._commit_timer is not None:
-            self._commit_timer.cancel()
-            self._commit_timer = None
-
-    def _on_commit_timer(self) -> None:
-        self._commit_timer = None
-        self._broadcast_commit = True
-        self.wake()
 
     def _on_synced(self, error: Exception | None) -> None:
         self._syncing = False
@@ -445,9 +432,14 @@ class RaftProposer(Proposer):
 
     # -- entries -----------------------------------------------------------------------------------------------
 
-    def _submit_batches(self) -> None:
-        for number, body in self._queue.take_batches():
+    def _submit_batches(self) -> int:
+        """Hand the batches that are due to the next tick; return their number."""
+        if not self._queue.is_batch_due or self.node.leader is None or self._transferring:
+            return 0
+        batches = list(self._queue.take_batches())
+        for number, body in batches:
             self.node.submit(raft.REGULAR, body, functools.partial(self._on_rejected, number))
+        return len(batches)
 
     def _on_rejected(self, number: int, _result: None, reason: int) -> None:
         self._queue.fail(number, _REJECTIONS.get(reason, LeaderChanged)())
@@ -458,7 +450,7 @@ class RaftProposer(Proposer):
                 batch = Batch.FromString(body)
                 results = self._replica.apply(index, term, batch.proposals)
                 # The callers of another member wait for it to learn that the entry is committed.
-                self._broadcast_commit |= batch.origin != self._member
+                self._replication.is_broadcast_due |= batch.origin != self._member
                 self._queue.complete(batch.origin, batch.number, results)
             elif kind == raft.MEMBERSHIP:
                 change = MembershipChange.FromString(body)

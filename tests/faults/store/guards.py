@@ -178,16 +178,12 @@ GUARDS = [
             return
         try:
             self._transport.process_inbox()
-            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
-                self._submit_batches()
             if not self._journal.is_dirty:
                 self._tick()""",
         """        if self._stopped or self.failed.done():
             return
         try:
             self._transport.process_inbox()
-            if self._queue.is_batch_due and self.node.leader is not None and not self._transferring:
-                self._submit_batches()
             if True:
                 self._tick()""",
         (f"{TURNS}::test_a_leader_counts_itself_after_its_sync",),
@@ -376,8 +372,8 @@ GUARDS = [
         "9",
         "a write is sent at once, without a timer",
         "raft/raft_proposer.py",
-        "self._leader_reads.start_round() or node.last_index != last or self._broadcast_commit:",
-        "self._leader_reads.start_round() or self._broadcast_commit:",
+        "elif local_entries:",
+        "elif False:",
         (f"{TURNS}::test_a_write_is_sent_to_followers_during_the_sync",),
     ),
     Guard(

@@ -21,6 +21,7 @@ from store.raft.log.journal import NO_OPERATION, DurableJournal
 from store.raft.log.wal import WriteAheadLog
 from store.raft.pysyncobj_node import LogApplier, PySyncObjNode, Timing
 from store.raft.raft_proposer import RaftProposer
+from store.raft.replication import BROADCAST_INTERVAL_S
 from store.raft.transport import RaftTransport
 from store.replica import Replica
 from store.state_machine import StateMachine
@@ -58,6 +59,7 @@ class Bench:
 
     def __init__(self, folder: Path, voters: tuple[int, ...]) -> None:
         self.syncer = HeldSyncer()
+        self.now_s = 0.0
         self.sent: list[Envelope] = []
         self.replica = Replica(StateMachine(Members([Member(ID=number, name="m") for number in voters])))
         wal = WriteAheadLog(folder / "wal")
@@ -90,7 +92,7 @@ class Bench:
             make_node=make_node,
             syncer=self.syncer,
             timing=TIMING,
-            clock=time.monotonic,
+            clock=lambda: self.now_s,
             first_batch=1,
             ask=self.ask,
         )
@@ -119,12 +121,12 @@ class Bench:
     def acknowledge(self, member: int, index: int) -> None:
         self.deliver(member, 1, stored=Stored(next_index=index + 1, success=True))
 
-    async def replicate(self) -> int:
-        """Commit a put with FRIEND's acknowledgement; return its index."""
+    async def replicate(self, follower: int = FRIEND) -> int:
+        """Commit a put with one follower's acknowledgement; return its index."""
         index = self.node.last_index + 1
         put = self.put()
-        await eventually(lambda: index in self.indexes_sent(FRIEND))
-        self.acknowledge(FRIEND, index)
+        await eventually(lambda: index in self.indexes_sent(follower))
+        self.acknowledge(follower, index)
         await put
         return index
 
@@ -139,7 +141,9 @@ class Bench:
         await eventually(lambda: self.node.state == raft.LEADER)
         self.deliver(FRIEND, 1, stored=Stored(next_index=self.node.last_index + 1, success=True))
         await eventually(lambda: self.node.has_committed_in_term)
+        await eventually(lambda: self.said("entries")[-1].entries.commit == self.node.last_index)
         self.sent.clear()
+        self.now_s += 2 * BROADCAST_INTERVAL_S
 
     def put(self) -> asyncio.Task[Any]:
         request = PutRequest(key=b"k", value=b"marked value").SerializeToString()
@@ -251,6 +255,30 @@ async def test_entries_in_flight_are_not_sent_again_after_an_acknowledgement(ben
     third = await bench.replicate()
     await eventually(lambda: third in bench.indexes_sent(OTHER))
     assert bench.indexes_sent(OTHER) == [first, second, third]
+
+
+async def test_a_stalled_follower_does_not_block_a_burst(bench: Bench) -> None:
+    await bench.lead()
+    index = await bench.replicate() + 1
+    put = bench.put()
+    await eventually(lambda: index in bench.indexes_sent(OTHER))
+    bench.acknowledge(OTHER, index)
+    assert (await asyncio.wait_for(put, 5)).error is None
+
+
+@pytest.mark.parametrize(("quick", "slow"), [(FRIEND, OTHER), (OTHER, FRIEND)])
+async def test_in_a_burst_the_slower_follower_gets_entries_together(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch, quick: int, slow: int
+) -> None:
+    await bench.lead()
+    monkeypatch.setattr("store.raft.replication.BROADCAST_DELAY_S", TIMING.heartbeat_s)
+    first = await bench.replicate(quick)
+    bench.acknowledge(slow, first)
+    second = await bench.replicate(quick)
+    assert bench.indexes_sent(slow) == [first]
+    bench.now_s += 2 * BROADCAST_INTERVAL_S
+    third = await bench.replicate(quick)
+    assert bench.indexes_sent(slow) == [first, second, third]
 
 
 async def test_followers_learn_of_the_last_commit_before_the_next_heartbeat(bench: Bench) -> None:
