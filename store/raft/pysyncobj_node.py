@@ -128,6 +128,7 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         self.member = member
         self.is_voter = False
         self._keep_suffix = False
+        self._may_append = True
         self._config_changed = False
         self._configuration: Members = members()
         self.on_configuration: Callable[[Members], None] = lambda _members: None
@@ -171,6 +172,17 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         """
         self._onTick(0.0)
         self._refresh_configuration()
+
+    def commit(self) -> None:
+        """Commit and apply what a quorum has, and append nothing. For a leader with other voters, during a sync.
+
+        The leader counts itself for every entry, so it must have received acknowledgements of durable entries only.
+        """
+        self._may_append = False
+        try:
+            self.tick()
+        finally:
+            self._may_append = True
 
     def receive(self, sender: Node, message: dict[str, Any]) -> None:
         """Handle a message of another member. Raises LogConflict."""
@@ -444,7 +456,7 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
     @override
     def _checkCommandsToApply(self) -> None:
         # PySyncObj finds an empty queue by two readings of the clock, a lock and an exception.
-        if self._SyncObj__commandsQueue._FastQueue__queue:
+        if self._may_append and self._SyncObj__commandsQueue._FastQueue__queue:
             super()._checkCommandsToApply()
 
     @override

@@ -123,6 +123,7 @@ class RaftProposer(Proposer):
         self._cycle_scheduled = False
         self._is_tick_due = False
         self._syncing = False
+        self._durable_index = 0
         self._when_durable: list[Callable[[], None]] = []
         self._stopped = False
         self._timer: asyncio.TimerHandle | None = None
@@ -347,13 +348,16 @@ class RaftProposer(Proposer):
     def _cycle(self) -> None:
         """Process messages and proposals, tick, sync, send.
 
-        While a sync is under way, messages and proposals wait for the next cycle.
+        While a sync is under way, proposals and all messages but acknowledgements wait for the next cycle.
         """
         self._cycle_scheduled = False
         self._is_tick_due = True
-        if self._syncing or self._stopped or self.failed.done():
+        if self._stopped or self.failed.done():
             return
         try:
+            if self._syncing:
+                self._commit_during_sync()
+                return
             self._transport.process_inbox()
             if not self._journal.is_dirty:
                 self._tick()
@@ -366,6 +370,18 @@ class RaftProposer(Proposer):
                 self._on_durable()
         except Exception as error:
             self._fail_member(error)
+
+    def _commit_during_sync(self) -> None:
+        """Answer the callers of earlier entries, which would otherwise wait for the sync of later ones."""
+        node = self.node
+        if not node.has_committed_in_term or node.is_single_voter:
+            return
+        committed = node.raftCommitIndex
+        if self._transport.process_acknowledgements(self._durable_index):
+            node.commit()
+            self._notify_leadership()
+            if node.raftCommitIndex != committed:
+                self._replication.schedule_broadcast()
 
     def _tick(self) -> None:
         node = self.node
@@ -408,6 +424,7 @@ class RaftProposer(Proposer):
             self._cycle()
 
     def _on_durable(self) -> None:
+        self._durable_index = self.node.last_index
         self._transport.flush()
         while self._when_durable:
             self._when_durable.pop()()

@@ -120,6 +120,22 @@ class RaftTransport(Transport):  # type: ignore[misc]
     def process_inbox(self) -> None:
         """Pass received messages to the node, except those that are stale or invalid."""
         arrived, self._inbox = self._inbox, []
+        self._process(arrived)
+
+    def process_acknowledgements(self, durable_index: int) -> bool:
+        """Process the acknowledgements of entries up to `durable_index` only; return whether there were any.
+
+        They leave the log as it is, so it may be written meanwhile.
+        """
+        inbox, self._inbox = self._inbox, []
+        acknowledgements: list[Envelope] = []
+        for envelope in inbox:
+            is_durable = envelope.stored.success and envelope.stored.next_index <= durable_index + 1
+            (acknowledgements if is_durable else self._inbox).append(envelope)
+        self._process(acknowledgements)
+        return bool(acknowledgements)
+
+    def _process(self, arrived: list[Envelope]) -> None:
         for envelope in arrived:
             kind, sender = envelope.WhichOneof("message"), envelope.sender
             reason = self._rejection_reason(envelope, kind, sender)

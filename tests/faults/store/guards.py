@@ -174,18 +174,16 @@ GUARDS = [
         "3",
         "nothing is counted before the disk has it",
         "raft/raft_proposer.py",
-        """        if self._syncing or self._stopped or self.failed.done():
-            return
-        try:
-            self._transport.process_inbox()
-            if not self._journal.is_dirty:
-                self._tick()""",
-        """        if self._stopped or self.failed.done():
-            return
-        try:
-            self._transport.process_inbox()
-            if True:
-                self._tick()""",
+        "                self._commit_during_sync()\n",
+        "                self._transport.process_inbox()\n                self._tick()\n",
+        (f"{TURNS}::test_a_leader_counts_itself_after_its_sync",),
+    ),
+    Guard(
+        "3",
+        "during a sync, only acknowledgements of durable entries count",
+        "raft/transport.py",
+        " and envelope.stored.next_index <= durable_index + 1",
+        "",
         (f"{TURNS}::test_a_leader_counts_itself_after_its_sync",),
     ),
     Guard(

@@ -197,6 +197,23 @@ async def test_a_leader_counts_itself_after_its_sync(bench: Bench) -> None:
     assert (await asyncio.wait_for(put, 5)).error is None
 
 
+async def test_a_durable_entry_is_committed_during_the_sync_of_the_next(bench: Bench) -> None:
+    await bench.lead()
+    index = bench.node.last_index + 1
+    first = bench.put()
+    await eventually(lambda: index in bench.indexes_sent(FRIEND))
+    bench.syncer.holds = True
+    second = bench.put()
+    await eventually(lambda: bench.syncer.held)
+    bench.acknowledge(FRIEND, index)
+    bench.acknowledge(FRIEND, index + 1)
+    assert (await asyncio.wait_for(first, 5)).error is None
+    assert bench.node.raftCommitIndex == index and not second.done()
+    bench.syncer.holds = False
+    bench.syncer.release()
+    assert (await asyncio.wait_for(second, 5)).error is None
+
+
 async def test_a_follower_acknowledges_after_its_sync(bench: Bench) -> None:
     bench.syncer.holds = True
     message = Entries(term=1, commit=1, previous_index=1, previous_term=0)
