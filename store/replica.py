@@ -10,6 +10,7 @@ from store.mvcc.version import Change
 from store.state_machine import ApplyResult, StateMachine
 
 ChangeListener = Callable[[int, Sequence[Change]], None]
+AppliedListener = Callable[[Proposal, ApplyResult], None]
 
 
 class Replica:
@@ -23,16 +24,20 @@ class Replica:
         self.state_machine = state_machine
         self._changed: list[ChangeListener] = []
         self._replaced: list[Callable[[], None]] = []
-        self._applied: list[Callable[[Proposal, ApplyResult], None]] = []
+        self._applied: dict[str, list[AppliedListener]] = {}
 
-    def on_change(self, changed: ChangeListener, replaced: Callable[[], None]) -> None:
+    def on_change(self, changed: ChangeListener) -> None:
         """Subscribe to changes of keys."""
         self._changed.append(changed)
+
+    def on_replaced(self, replaced: Callable[[], None]) -> None:
+        """Subscribe to snapshots of the leader."""
         self._replaced.append(replaced)
 
-    def on_applied(self, applied: Callable[[Proposal, ApplyResult], None]) -> None:
-        """Subscribe to applied proposals and their results."""
-        self._applied.append(applied)
+    def on_applied(self, applied: AppliedListener, *kinds: str) -> None:
+        """Subscribe to proposals that were applied without an error. `kinds` are names of fields of `Proposal`."""
+        for kind in kinds:
+            self._applied.setdefault(kind, []).append(applied)
 
     def apply(self, index: int, term: int, proposals: Iterable[Proposal]) -> list[ApplyResult]:
         """Apply the proposals of log entry `index`."""
@@ -42,7 +47,7 @@ class Replica:
             if result.changes:
                 for changed in self._changed:
                     changed(result.revision, result.changes)
-            for applied in self._applied:
+            for applied in self._applied.get(result.kind, ()):
                 applied(proposal, result)
         return results
 

@@ -47,17 +47,27 @@ from store.mvcc.keyspace import Keyspace
 from store.mvcc.txn import ResolvedTxn
 from store.mvcc.version import Change
 
+# The response to most puts. Responses are only read.
+_PUT_RESPONSE = PutResponse()
+
 
 class ApplyResult:
-    """Result of one proposal: a response whose header has a revision only, or an error."""
+    """Result of one proposal: a response whose header has a revision only, or an error.
 
-    __slots__ = ("changes", "error", "response", "revision")
+    Attributes:
+        kind: name of the request's field in `Proposal`; empty after an error.
+    """
 
-    def __init__(self, response: Any, error: StoreError | None, revision: int, changes: Sequence[Change] = ()) -> None:
+    __slots__ = ("changes", "error", "kind", "response", "revision")
+
+    def __init__(
+        self, response: Any, error: StoreError | None, revision: int, changes: Sequence[Change] = (), kind: str = ""
+    ) -> None:
         self.response = response
         self.error = error
         self.revision = revision
         self.changes = changes
+        self.kind = kind
 
 
 class StateMachine:
@@ -111,7 +121,7 @@ class StateMachine:
         if changes:
             self.keyspace.commit_revision(changes)
         revision = self.keyspace.revision
-        return ApplyResult(response, None, revision, changes)
+        return ApplyResult(response, None, revision, changes, kind)
 
     # -- keys --------------------------------------------------------------------------------------------------
 
@@ -127,37 +137,37 @@ class StateMachine:
         txn = ResolvedTxn(self.keyspace, request)
         # Check all operations before running any, so that a rejected transaction changes nothing.
         for step in txn.flatten():
-            if step.HasField("request_put"):
+            if isinstance(step, PutRequest):
                 self._check_alarms()
-                self._check_put(step.request_put)
-            elif step.HasField("request_range"):
-                self.keyspace.check_revision(step.request_range.revision, self.keyspace.revision)
+                self._check_put(step)
+            elif isinstance(step, RangeRequest):
+                self.keyspace.check_revision(step.revision, self.keyspace.revision)
         return self._run_txn(txn, changes)
 
     def read_txn(self, request: TxnRequest) -> TxnResponse:
-        """Run a read-only transaction (see `is_read_only`) without a log entry.
+        """Run a read-only transaction without a log entry.
 
         Raises:
             FutureRevision, Compacted: a range in it cannot be read.
         """
-        txn = ResolvedTxn(self.keyspace, request)
-        for step in txn.flatten():
-            self.keyspace.check_revision(step.request_range.revision, self.keyspace.revision)
-        return self._run_txn(txn, [])
+        return self._txn(request, 0, [])
 
     def _run_txn(self, txn: ResolvedTxn, changes: list[Change]) -> TxnResponse:
         response = TxnResponse(succeeded=txn.succeeded)
-        for step, nested in zip(txn.steps, txn.nested, strict=True):
+        for step in txn.steps:
             answer: ResponseOp = response.responses.add()
-            if nested is not None:
-                answer.response_txn.CopyFrom(self._run_txn(nested, changes))
-            elif step.HasField("request_put"):
-                answer.response_put.CopyFrom(self._run_put(step.request_put, changes))
-            elif step.HasField("request_range"):
-                answer.response_range.CopyFrom(self._run_range(step.request_range, changes))
+            inner: Any
+            result: Message
+            if isinstance(step, PutRequest):
+                inner, result = answer.response_put, self._run_put(step, changes)
+            elif isinstance(step, RangeRequest):
+                inner, result = answer.response_range, self._run_range(step, changes)
+            elif isinstance(step, ResolvedTxn):
+                inner, result = answer.response_txn, self._run_txn(step, changes)
             else:
-                answer.response_delete_range.CopyFrom(self._run_delete(step.request_delete_range, changes))
-            inner = getattr(answer, str(answer.WhichOneof("response")))
+                inner, result = answer.response_delete_range, self._run_delete(step, changes)
+            if result is not _PUT_RESPONSE:
+                inner.CopyFrom(result)
             inner.header.revision = self.keyspace.revision + bool(changes)
         return response
 
@@ -183,7 +193,7 @@ class StateMachine:
         self.leases.move(key, before.lease if before is not None else 0, lease)
         if request.prev_kv and before is not None:
             return PutResponse(prev_kv=before.message())
-        return PutResponse()
+        return _PUT_RESPONSE
 
     def _run_range(self, request: RangeRequest, changes: list[Change]) -> RangeResponse:
         newest = self.keyspace.revision + bool(changes)

@@ -37,7 +37,7 @@ class Lessor:
         self._is_leader = False
         self._checkpoint_at = 0.0
         self._task: asyncio.Task[None] | None = None
-        replica.on_applied(self._applied)
+        replica.on_applied(self._applied, "lease_grant", "lease_revoke", "lease_expiry")
         proposer.on_leadership(self._on_leadership)
 
     def _on_leadership(self, leads: bool) -> None:
@@ -49,9 +49,9 @@ class Lessor:
             self._deadlines.stop()
 
     def _applied(self, proposal: Proposal, result: ApplyResult) -> None:
-        if not self._is_leader or result.error is not None:
+        if not self._is_leader:
             return
-        kind = proposal.WhichOneof("request")
+        kind = result.kind
         if kind == "lease_grant":
             self._deadlines.set(result.response.ID, self._clock() + result.response.TTL)
         elif kind == "lease_revoke":

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from etcd.log_pb2 import Proposal
-
 from store.replica import Replica
-from store.state_machine import ApplyResult
 
 # Revisions per step: one or two milliseconds of work.
 STEP_REVISIONS = 500
@@ -23,12 +20,8 @@ class CompactionWorker:
         self._idle = asyncio.Event()
         self._idle.set()
         self._task: asyncio.Task[None] | None = None
-        replica.on_applied(self._applied)
-        replica.on_change(lambda _revision, _changes: None, self._request_sweep)
-
-    def _applied(self, proposal: Proposal, result: ApplyResult) -> None:
-        if result.error is None and proposal.HasField("compaction"):
-            self._request_sweep()
+        replica.on_applied(lambda _proposal, _result: self._request_sweep(), "compaction")
+        replica.on_replaced(self._request_sweep)
 
     def _request_sweep(self) -> None:
         self._idle.clear()

@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from etcd.rpc_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
 
-from etcd.rpc_pb2 import Compare, RequestOp, TxnRequest
-
+from store.errors import KeyNotFound
 from store.mvcc.key_range import KeyRange
 from store.mvcc.keyspace import Keyspace
 from store.mvcc.version import Version
+
+Operation = PutRequest | RangeRequest | DeleteRangeRequest
+
+
+def request_of(step: RequestOp) -> Operation | TxnRequest:
+    """Return the request in an operation. Raises KeyNotFound if it has none, as etcd does."""
+    kind = step.WhichOneof("request")
+    if kind is None:
+        raise KeyNotFound
+    request: Operation | TxnRequest = getattr(step, kind)
+    return request
 
 
 class ResolvedTxn:
@@ -17,58 +27,32 @@ class ResolvedTxn:
     All comparisons, nested ones too, see the state before the first operation.
     """
 
-    __slots__ = ("nested", "steps", "succeeded")
+    __slots__ = ("steps", "succeeded")
 
     def __init__(self, keyspace: Keyspace, request: TxnRequest) -> None:
-        self.succeeded = all(evaluate_compare(keyspace, compare) for compare in request.compare)
-        self.steps: Sequence[RequestOp] = request.success if self.succeeded else request.failure
-        self.nested: list[ResolvedTxn | None] = [
-            ResolvedTxn(keyspace, step.request_txn) if step.HasField("request_txn") else None for step in self.steps
+        # Slices, because protobuf's lists end an iteration by an exception, which costs more than their few items.
+        self.succeeded = all(evaluate_compare(keyspace, compare) for compare in request.compare[:])
+        branch = request.success if self.succeeded else request.failure
+        self.steps: list[Operation | ResolvedTxn] = [
+            ResolvedTxn(keyspace, step) if isinstance(step, TxnRequest) else step for step in map(request_of, branch[:])
         ]
 
-    def flatten(self) -> list[RequestOp]:
+    def flatten(self) -> list[Operation]:
         """Return all operations that will run, in order, with nested transactions expanded."""
-        steps: list[RequestOp] = []
-        for step, txn in zip(self.steps, self.nested, strict=True):
-            if txn is None:
-                steps.append(step)
+        steps: list[Operation] = []
+        for step in self.steps:
+            if isinstance(step, ResolvedTxn):
+                steps += step.flatten()
             else:
-                steps += txn.flatten()
+                steps.append(step)
         return steps
-
-
-def is_read_only(request: TxnRequest) -> bool:
-    """Return whether no branch writes."""
-    for step in (*request.success, *request.failure):
-        if step.HasField("request_txn"):
-            if not is_read_only(step.request_txn):
-                return False
-        elif not step.HasField("request_range"):
-            return False
-    return True
-
-
-def has_put(request: TxnRequest) -> bool:
-    """Return whether any branch has a put."""
-    return any(
-        has_put(step.request_txn) if step.HasField("request_txn") else step.HasField("request_put")
-        for step in (*request.success, *request.failure)
-    )
-
-
-def is_serializable(request: TxnRequest) -> bool:
-    """Return whether all ranges of a read-only transaction are serializable."""
-    return all(
-        is_serializable(step.request_txn) if step.HasField("request_txn") else step.request_range.serializable
-        for step in (*request.success, *request.failure)
-    )
 
 
 def evaluate_compare(keyspace: Keyspace, compare: Compare) -> bool:
     """Return whether the comparison holds, for each key of its range; for a single key also if it does not exist."""
-    key_range = KeyRange(compare.key, compare.range_end)
-    if key_range.single:
+    if not compare.range_end:
         return _evaluate_for_version(keyspace.get(compare.key), compare)
+    key_range = KeyRange(compare.key, compare.range_end)
     return all(_evaluate_for_version(version, compare) for version in keyspace.select(key_range)) and (
         keyspace.count(key_range) > 0 or _evaluate_for_version(None, compare)
     )
@@ -77,16 +61,17 @@ def evaluate_compare(keyspace: Keyspace, compare: Compare) -> bool:
 def _evaluate_for_version(version: Version | None, compare: Compare) -> bool:
     actual: int | bytes
     expected: int | bytes
-    if compare.target == Compare.VALUE:
+    target = compare.target
+    if target == Compare.VALUE:
         # A missing key has no value to compare with, not even an empty one.
         if version is None:
             return False
         actual, expected = version.value, compare.value
-    elif compare.target == Compare.VERSION:
+    elif target == Compare.VERSION:
         actual, expected = version.version if version else 0, compare.version
-    elif compare.target == Compare.CREATE:
+    elif target == Compare.CREATE:
         actual, expected = version.create_revision if version else 0, compare.create_revision
-    elif compare.target == Compare.MOD:
+    elif target == Compare.MOD:
         actual, expected = version.mod_revision if version else 0, compare.mod_revision
     else:
         actual, expected = version.lease if version else 0, compare.lease

@@ -10,12 +10,12 @@ from store.errors import (
     DuplicateKey,
     EmptyKey,
     InvalidSortOption,
-    KeyNotFound,
     LeaseProvided,
     TooManyOperations,
     ValueProvided,
 )
 from store.mvcc.key_range import KeyRange
+from store.mvcc.txn import Operation, request_of
 
 _SORT_ORDERS = frozenset(RangeRequest.SortOrder.values())
 _SORT_TARGETS = frozenset(RangeRequest.SortTarget.values())
@@ -45,38 +45,48 @@ def check_delete(request: DeleteRangeRequest) -> None:
         raise EmptyKey
 
 
-def check_txn(request: TxnRequest, operations_max: int) -> None:
-    """Validate a transaction and its nested transactions.
+def check_txn(request: TxnRequest, operations_max: int) -> list[Operation]:
+    """Validate a transaction and its nested transactions; return the operations of all their branches.
 
     Raises:
         TooManyOperations: more than `operations_max` operations; nested ones count on top of those around them.
         DuplicateKey: two operations that both run would change one key.
         EmptyKey, ValueProvided, LeaseProvided, InvalidSortOption, KeyNotFound: as for single requests.
     """
-    _check_steps(request, operations_max)
-    _check_overlaps(request.success)
-    _check_overlaps(request.failure)
+    operations = _check_steps(request, operations_max)
+    if _may_overlap(operations):
+        _check_overlaps(request.success)
+        _check_overlaps(request.failure)
+    return operations
 
 
-def _check_steps(request: TxnRequest, operations_max: int) -> None:
-    operations = max(len(request.compare), len(request.success), len(request.failure))
-    if operations > operations_max:
+def _check_steps(request: TxnRequest, operations_max: int) -> list[Operation]:
+    compares, success, failure = request.compare, request.success, request.failure
+    count = max(len(compares), len(success), len(failure))
+    if count > operations_max:
         raise TooManyOperations
-    for compare in request.compare:
+    for compare in compares[:]:
         if not compare.key:
             raise EmptyKey
-    for step in (*request.success, *request.failure):
-        kind = step.WhichOneof("request")
-        if kind == "request_put":
-            check_put(step.request_put)
-        elif kind == "request_range":
-            check_range(step.request_range)
-        elif kind == "request_delete_range":
-            check_delete(step.request_delete_range)
-        elif kind == "request_txn":
-            _check_steps(step.request_txn, operations_max - operations)
+    operations: list[Operation] = []
+    for step in map(request_of, success[:] + failure[:]):
+        if isinstance(step, PutRequest):
+            check_put(step)
+        elif isinstance(step, RangeRequest):
+            check_range(step)
+        elif isinstance(step, DeleteRangeRequest):
+            check_delete(step)
         else:
-            raise KeyNotFound
+            operations += _check_steps(step, operations_max - count)
+            continue
+        operations.append(step)
+    return operations
+
+
+def _may_overlap(operations: list[Operation]) -> bool:
+    """Return False if the only changes are puts of different keys, as in most transactions."""
+    keys = [operation.key for operation in operations if isinstance(operation, PutRequest)]
+    return len(set(keys)) < len(keys) or DeleteRangeRequest in map(type, operations)
 
 
 def _check_overlaps(steps: Iterable[RequestOp]) -> tuple[set[bytes], list[KeyRange]]:

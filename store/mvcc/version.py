@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from etcd.kv_pb2 import KeyValue
 
 # Memory that Python uses for a version besides its encoding: the object, its integers, its entries in the indexes.
@@ -115,10 +117,9 @@ class Change:
         return kind + field(2, self.after.encoded)
 
 
+@lru_cache(1024)
 def varint(number: int) -> bytes:
     """Encode a non-negative integer as protobuf varint."""
-    if number < 0x80:
-        return bytes((number,))
     out = bytearray()
     while number >= 0x80:
         out.append(number & 0x7F | 0x80)
@@ -129,4 +130,4 @@ def varint(number: int) -> bytes:
 
 def field(number: int, content: bytes) -> bytes:
     """Encode `content` as a length-delimited protobuf field. `number` must be below 16."""
-    return bytes((number << 3 | 2,)) + varint(len(content)) + content
+    return b"%c%b%b" % (number << 3 | 2, varint(len(content)), content)

@@ -30,7 +30,7 @@ from store.errors import (
     StoreError,
     TooManyRequests,
 )
-from store.mvcc.version import varint
+from store.mvcc.version import field
 from store.raft import pysyncobj_node as raft
 from store.raft.log.journal import DurableJournal
 from store.raft.log.syncer import Syncer
@@ -49,6 +49,7 @@ SINGLE_VOTER_TICK_S = 0.5
 # A learner can be promoted when it has this share of the leader's log.
 LEARNER_READY_RATIO = 0.9
 
+_PROPOSALS = Batch.PROPOSALS_FIELD_NUMBER
 _REJECTIONS: dict[int, type[StoreError]] = {
     FAIL_REASON.QUEUE_FULL: TooManyRequests,
     FAIL_REASON.MISSING_LEADER: RequestTimeout,
@@ -154,13 +155,12 @@ class RaftProposer(Proposer):
             raise NotSupportedForLearner
         return await self.propose_as_member(kind, request)
 
-    async def propose_as_member(self, kind: int, request: bytes) -> ApplyResult:
+    def propose_as_member(self, kind: int, request: bytes) -> Awaitable[ApplyResult]:
         """Propose as `propose` does, but also from a learner: for requests of the member itself."""
         if self._stopped:
             raise Stopped
         # A `Proposal` inside a `Batch`, encoded by hand because the request is serialized already.
-        inner = bytes((kind << 3 | 2,)) + varint(len(request))
-        return await self._queue.add(b"\x1a" + varint(len(inner) + len(request)) + inner + request)
+        return self._queue.add(field(_PROPOSALS, field(kind, request)))
 
     @override
     async def barrier(self) -> None:

@@ -1,7 +1,7 @@
 """When the leader sends AppendEntries, and to which followers.
 
-Each message costs the leader and a follower more than several puts in it, and a commit needs a quorum only. In a burst of writes
-the other followers therefore get several entries in one message. With followers A and B, of which A answers first:
+A message costs the leader and a follower more than several puts in it, and a commit needs a quorum only. In a burst of
+writes the other followers therefore get several entries in one message. With followers A and B, of which A is quicker:
 
     time    event      message to A    message to B
     0 ms    entry 7    7               7

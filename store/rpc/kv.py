@@ -9,7 +9,6 @@ from etcd.rpc_pb2 import CompactionRequest, DeleteRangeRequest, PutRequest, Rang
 from store.errors import RequestTooLarge
 from store.maintenance.quota import Quota
 from store.mvcc import ranges, validation
-from store.mvcc.txn import has_put, is_read_only, is_serializable
 from store.raft import proposer as kinds
 from store.raft.proposer import Proposer
 from store.replica import Replica
@@ -84,12 +83,13 @@ class KVServicer:
     async def txn(self, raw: bytes) -> bytes:
         """Run a transaction. A read-only one writes no log entry."""
         request = TxnRequest.FromString(raw)
-        validation.check_txn(request, self._operations_max)
-        if not is_read_only(request):
-            if has_put(request):
+        operations = validation.check_txn(request, self._operations_max)
+        reads = [operation for operation in operations if isinstance(operation, RangeRequest)]
+        if len(reads) < len(operations):
+            if PutRequest in map(type, operations):
                 await self._quota.check_space(len(raw))
             return await self._change(kinds.TXN, raw)
-        if not is_serializable(request):
+        if not all(read.serializable for read in reads):
             await self._proposer.barrier()
         state_machine = self._replica.state_machine
         return self._headers.answer(state_machine.read_txn(request), state_machine.keyspace.revision)
