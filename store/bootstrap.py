@@ -87,7 +87,7 @@ class Store:
             index=recovery.snapshot_index,
             entries_kept=config.catchup_entries,
         )
-        self._sender = SnapshotSender(self.proposer, self.network, recovery.snapshot)
+        self._sender = SnapshotSender(self.proposer, self.network, recovery.snapshot, self.snapshots)
         self.services = EtcdServices(
             config,
             identity,

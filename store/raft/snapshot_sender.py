@@ -11,6 +11,7 @@ from etcd.peer_pb2 import SnapshotChunk
 
 from store.errors import StoreError
 from store.raft.log.snapshot import SnapshotFile
+from store.raft.log.snapshotter import Snapshotter
 from store.raft.peers import PeerNetwork
 from store.raft.raft_proposer import RaftProposer
 
@@ -23,10 +24,13 @@ PAUSE_S = 0.5
 class SnapshotSender:
     """Runs at most one transfer to each member."""
 
-    def __init__(self, proposer: RaftProposer, network: PeerNetwork, file: SnapshotFile) -> None:
+    def __init__(
+        self, proposer: RaftProposer, network: PeerNetwork, file: SnapshotFile, snapshotter: Snapshotter
+    ) -> None:
         self._proposer = proposer
         self._network = network
         self._file = file
+        self._snapshotter = snapshotter
         self._sending: dict[int, asyncio.Task[None]] = {}
         proposer.node.needs_snapshot = self.send
 
@@ -40,6 +44,7 @@ class SnapshotSender:
     async def _send(self, target: int) -> None:
         try:
             log.info("sending snapshot", to=f"{target:x}")
+            await self._snapshotter.cover_log()
             index = await self._network.install_snapshot(target, self._chunks(target))
             self._proposer.node.on_snapshot_installed(target, index)
             self._proposer.wake()

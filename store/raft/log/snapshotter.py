@@ -27,6 +27,8 @@ LOG_ENTRIES = 50_000
 # Size limit of the entries that are kept before a snapshot for slow followers. Beyond it, sending the snapshot is
 # faster.
 CATCHUP_BYTES = 64 * 1024 * 1024
+# Applied entries that the only member of a cluster keeps in memory.
+SINGLE_MEMBER_BYTES = 256 * 1024
 WRITE_BYTES = 512 * 1024
 
 
@@ -69,13 +71,15 @@ class Snapshotter:
         self.index = index
         self._entries_kept = entries_kept
         self._size = file.path.stat().st_size if file.exists() else 0
+        # Size of the entries after the snapshot that are on the disk only.
+        self._released_bytes = 0
         self._task: asyncio.Task[None] | None = None
 
     @property
     def is_due(self) -> bool:
         """True if the log has grown enough since the last snapshot."""
         applied = self._replica.state_machine.applied
-        grown = self._journal.bytes_since(self.index)
+        grown = self._released_bytes + self._journal.bytes_since(self.index)
         return applied > self.index + 1 and (
             applied - self.index > LOG_ENTRIES or grown > max(LOG_BYTES, self._size // 4)
         )
@@ -101,10 +105,23 @@ class Snapshotter:
                 self._file.abort_write(descriptor)
                 return
             await asyncio.to_thread(self._file.commit, descriptor)
-        self.index = index
-        self._size = self._file.path.stat().st_size
+        self.installed(index)
         self._when_durable(self.compact_log)
         log.info("snapshot saved", index=index, bytes=self._size, revision=head.revision)
+
+    async def cover_log(self) -> None:
+        """Take a snapshot unless the log in memory continues the last one, as a follower needs it. Raises OSError."""
+        if self.index < self._journal.entries[0][1]:
+            await self.take()
+
+    def release_applied(self) -> None:
+        """Drop applied entries from memory if there is no member to send them to. They stay on the disk."""
+        if len(self._node.configuration) == 1:
+            held = self._journal.bytes_held
+            # A snapshot needs the terms of the last two applied entries.
+            needed = self._replica.state_machine.applied - 1
+            self._node.compact_log(self._journal.first_index_within(needed, SINGLE_MEMBER_BYTES))
+            self._released_bytes += held - self._journal.bytes_held
 
     async def _write(self, descriptor: int, keyspace: Keyspace, head: SnapshotHead) -> None:
         chunks: list[bytes] = []
@@ -120,7 +137,8 @@ class Snapshotter:
         await asyncio.to_thread(write_all, descriptor, b"".join(chunks))
 
     def installed(self, index: int) -> None:
-        """Record that a snapshot of the leader has replaced the local one."""
+        """Record that a snapshot, of this member or of the leader, has replaced the last one."""
+        self._released_bytes = 0
         self.index = index
         self._size = self._file.path.stat().st_size
 
@@ -143,7 +161,8 @@ class Snapshotter:
         keep_from = self.index - 1 if self._node.is_single_voter else max(1, self.index - 1 - self._entries_kept)
         keep_from = max(keep_from, self._journal.first_index_within(self.index - 1, CATCHUP_BYTES))
         self._node.compact_log(keep_from)
-        self._journal.remove_files_before(keep_from)
+        # The log in memory may begin after the snapshot. The one on the disk must not.
+        self._journal.remove_files_before(min(keep_from, self.index - 1))
 
     def start(self) -> None:
         """Start to take snapshots when they are due."""
@@ -163,3 +182,4 @@ class Snapshotter:
                     await self.take()
                 except OSError as error:
                     log.error("snapshot failed, log keeps growing", error=str(error))
+            self.release_applied()

@@ -12,6 +12,7 @@ HAZARDS = "tests/store/raft/test_hazards.py"
 TURNS = "tests/store/raft/log/test_write_order.py"
 WAL = "tests/store/raft/log/test_wal.py"
 SNAPSHOT = "tests/store/raft/log/test_snapshot.py"
+SNAPSHOTTER = "tests/store/raft/log/test_snapshotter.py"
 BAD_INPUT = "tests/store/test_bad_input.py"
 CLUSTER = "tests/store/test_cluster.py"
 
@@ -169,6 +170,14 @@ GUARDS = [
         "if len(UnknownFieldSet(tail)):",
         "if False:",
         (f"{SNAPSHOT}::test_every_bit_and_every_byte_of_a_snapshot_counts",),
+    ),
+    Guard(
+        "2",
+        "log files after the snapshot are kept",
+        "raft/log/snapshotter.py",
+        "min(keep_from, self.index - 1)",
+        "keep_from",
+        (f"{SNAPSHOTTER}::test_released_entries_after_a_snapshot_stay_on_the_disk",),
     ),
     Guard(
         "3",
