@@ -36,7 +36,7 @@ class ObjectReader:
         self._strategy = strategy
         self._storage = storage
         self._prefix = prefix
-        self._is_reading = False
+        self._reads_in_flight = 0
         self.field_paths: dict[str, Callable[[Any], str]] = {
             "metadata.name": lambda obj: str(obj.metadata.name),
             "metadata.namespace": lambda obj: str(obj.metadata.namespace),
@@ -111,21 +111,21 @@ class ObjectReader:
     async def read(self, namespace: str, name: str) -> Stored:
         """Read an object's bytes; raises as `get`.
 
-        A single read goes to the store, which is the fastest way. Further ones share a request for the store's revision
-        and are served from the cache.
+        A single read goes to the store, which is the fastest way. Concurrent ones share a request for the store's
+        revision and are served from the cache.
         """
-        if self._is_reading and await self._is_caught_up():
-            self.check_name(namespace, name)
-            key = self.key(namespace, name)
-            entry = self.cache.get(key)
-            if entry is None:
-                raise errors.ObjectNotFound(self._kind.qualified_plural, name, namespace)
-            return Stored(key, entry.data, entry.revision)
-        self._is_reading = True
+        self._reads_in_flight += 1
         try:
-            return await self.get(namespace, name)
+            if self._reads_in_flight == 1 or not await self._is_caught_up():
+                return await self.get(namespace, name)
         finally:
-            self._is_reading = False
+            self._reads_in_flight -= 1
+        self.check_name(namespace, name)
+        key = self.key(namespace, name)
+        entry = self.cache.get(key)
+        if entry is None:
+            raise errors.ObjectNotFound(self._kind.qualified_plural, name, namespace)
+        return Stored(key, entry.data, entry.revision)
 
     # --- lists ------------------------------------------------------------------------------------------------------
 
