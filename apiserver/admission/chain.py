@@ -7,6 +7,7 @@ from functools import cache
 
 from apiserver.admission.plugin import AdmissionPlugin, WriteAttributes
 from apiserver.audit.annotations import annotate
+from apiserver.watchcache.watcher import CacheEntry
 
 
 class AdmissionChain:
@@ -24,10 +25,17 @@ class AdmissionChain:
         """Set the plugins."""
         self._plugins = plugins
         self._plugins_for.cache_clear()
+        for plugin in plugins:
+            for objects in plugin.configuration():
+                objects.observe(self._on_configuration_change)
+
+    def _on_configuration_change(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
+        if old is None or new is None:
+            self._plugins_for.cache_clear()
 
     def _find(self, resource: str, operation: str) -> tuple[AdmissionPlugin, ...]:
         """Return the plugins that see an operation on a kind."""
-        return tuple(plugin for plugin in self._plugins if plugin.sees(resource, operation))
+        return tuple(plugin for plugin in self._plugins if plugin.sees(resource, operation) and _is_in_use(plugin))
 
     async def admit(self, write: WriteAttributes) -> None:
         """Pass a write, or the start of a stream, through the plugins that see it. Raises as `admit` of a plugin."""
@@ -35,3 +43,8 @@ class AdmissionChain:
             await plugin.admit(write)
         for name, text in write.audit_annotations.items():
             annotate(name, text)
+
+
+def _is_in_use(plugin: AdmissionPlugin) -> bool:
+    caches = plugin.configuration()
+    return not caches or any(map(len, caches))

@@ -19,6 +19,7 @@ from apiserver.admission.plugin import CONNECT, DELETE, STATUS, WRITES, Admissio
 from apiserver.registry import system_fields
 from apiserver.registry.registry import Registry
 from apiserver.registry.system_fields import copy_of
+from apiserver.watchcache.cache import WatchCache
 
 _CHANGEABLE = ("labels", "annotations", "owner_references", "finalizers")
 
@@ -40,6 +41,10 @@ class MutationStep:
 
 class Mutator(Protocol):
     """A source of changes."""
+
+    def configuration(self) -> Sequence[WatchCache]:
+        """Return the caches of the objects that steps are made of."""
+        ...
 
     def steps(self, write: WriteAttributes) -> Sequence[MutationStep]:
         """Return the steps that can be for a write, in their order."""
@@ -64,6 +69,10 @@ class Mutations(AdmissionPlugin):
         self._registries = registries
         self._mutators = mutators
         self._own = own
+
+    @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return [cache for mutator in self._mutators for cache in mutator.configuration()]
 
     @override
     async def admit(self, write: WriteAttributes) -> None:

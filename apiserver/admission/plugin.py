@@ -10,6 +10,7 @@ from steersman.kinds import Kind
 
 from apiserver.authn.user import User
 from apiserver.storage.interface import ReplaceKey
+from apiserver.watchcache.cache import WatchCache
 
 CREATE, UPDATE, DELETE, STATUS, CONNECT = "create", "update", "delete", "status", "connect"
 WRITES = (CREATE, UPDATE, DELETE, STATUS)
@@ -65,6 +66,13 @@ class AdmissionPlugin(Protocol):
 
     resources: ClassVar[tuple[str, ...]] = ()
     operations: ClassVar[tuple[str, ...]] = WRITES
+
+    def configuration(self) -> Sequence[WatchCache]:
+        """Return the caches of the objects that configure the plugin. It is skipped while all of them are empty.
+
+        A plugin that returns no cache is never skipped.
+        """
+        return ()
 
     def sees(self, resource: str, operation: str) -> bool:
         """Return whether the plugin sees an operation on a kind, given by its qualified plural."""

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from functools import lru_cache
 from sys import intern
-from typing import Any
+from typing import Any, NamedTuple
 
 from steersman.core.v1 import Volume
 
@@ -21,8 +20,7 @@ Reference = tuple[str, str]
 _NOTHING: frozenset[Reference] = frozenset()
 
 
-@dataclass(frozen=True, slots=True)
-class PodReferences:
+class PodReferences(NamedTuple):
     """The part of a pod that authorization needs.
 
     Attributes:
@@ -40,10 +38,10 @@ class PodReferences:
 
 def references_of(pod: Any) -> PodReferences:
     """Return a pod's references; finished pods have none."""
-    ended = pod.status.phase in ("Succeeded", "Failed")
-    needs = frozenset(_needs(pod)) if pod.spec.node_name and not ended else _NOTHING
+    spec = pod.spec
     # There are many pods of each node and account.
-    node, account = intern(pod.spec.node_name), intern(pod.spec.service_account_name)
+    node, account = intern(spec.node_name), intern(spec.service_account_name)
+    needs = frozenset(_needs(pod)) if node and pod.status.phase not in ("Succeeded", "Failed") else _NOTHING
     return PodReferences(pod.metadata.uid, node, account, needs)
 
 

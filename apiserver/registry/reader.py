@@ -22,8 +22,8 @@ SCAN_PAGE = 500
 
 
 @lru_cache(maxsize=1024)
-def _shared(items: tuple[tuple[str, str], ...]) -> Mapping[str, str]:
-    return dict(items)
+def _shared(keys: tuple[str, ...], values: tuple[str, ...]) -> Mapping[str, str]:
+    return dict(zip(map(intern, keys), map(intern, values), strict=True))
 
 
 class ObjectReader:
@@ -78,14 +78,16 @@ class ObjectReader:
         Many objects have the same labels and fields, and share them here to save memory.
         """
         obj: Any = self._kind.message.FromString(stored.value)
-        metadata = obj.metadata
+        metadata, fields = obj.metadata, self._strategy.fields
+        labels = metadata.labels
+        label_keys = tuple(labels)
         return CacheEntry(
             namespace=intern(metadata.namespace),
             name=metadata.name,
             data=stored.value,
             revision=stored.revision,
-            labels=_shared(tuple([(intern(key), intern(value)) for key, value in metadata.labels.items()])),
-            fields=_shared(tuple([(path, intern(read(obj))) for path, read in self._strategy.fields.items()])),
+            labels=_shared(label_keys, tuple(map(labels.get, label_keys))),
+            fields=_shared(tuple(fields), tuple([read(obj) for read in fields.values()])),
             cache_data=self._strategy.cache_data(obj),
         )
 

@@ -98,8 +98,7 @@ class ConvertingStorage(DelegatingStorage):
 
     @override
     async def _convert_events(self, events: Sequence[StorageEvent]) -> Sequence[StorageEvent]:
-        """Convert the new values. The previous ones are left out, since the watch cache has them."""
-        result = [event._replace(previous=None) for event in events]
+        result = list(events)
         present = [(place, event.value) for place, event in enumerate(events) if event.value is not None]
         values = await self._read_many([value for _, value in present])
         for (place, _), value in zip(present, values, strict=True):

@@ -215,10 +215,7 @@ class EncryptedStorage(DelegatingStorage):
         def decrypted(key: str, value: bytes | None) -> bytes | None:
             return self._decrypt_if_possible(Stored(key, value, 0)).value if value is not None else None
 
-        return [
-            event._replace(value=decrypted(event.key, event.value), previous=decrypted(event.key, event.previous))
-            for event in events
-        ]
+        return [event._replace(value=decrypted(event.key, event.value)) for event in events]
 
     async def reencrypt(self) -> int:
         """Write every value again that is not encrypted with the current key; return their number.

@@ -206,22 +206,12 @@ class EtcdStorage(Storage):
     async def create(
         self, key: str, value: bytes, *, also_create: Sequence[CreateKey] = (), also_replace: Sequence[ReplaceKey] = ()
     ) -> int:
-        puts = [CreateKey(key, value), *also_create]
-        request = rpc_pb2.TxnRequest(
-            compare=[
-                *(_absent(put.key) for put in puts),
-                *(_unchanged(each.key, each.revision) for each in also_replace),
-            ],
-            success=[
-                *(_put(put.key, put.value) for put in puts),
-                *(_put(each.key, each.value) for each in also_replace),
-            ],
-            failure=[*(_get(put.key) for put in puts), *(_get(each.key) for each in also_replace)],
-        )
+        request = _transaction(key, value, 0, also_create, also_replace, ())
         answer, is_repeated = await self._repeat(_TXN, request)
         if not answer.succeeded:
             if is_repeated and (written := await self._written(answer, value, 0)):
                 return written
+            puts = [CreateKey(key, value), *also_create]
             for put, response in zip(puts, answer.responses, strict=False):
                 if response.response_range.kvs:
                     raise KeyExists(put.key)
@@ -240,20 +230,7 @@ class EtcdStorage(Storage):
         also_delete: Sequence[str] = (),
         also_replace: Sequence[ReplaceKey] = (),
     ) -> int:
-        request = rpc_pb2.TxnRequest(
-            compare=[
-                _unchanged(key, revision),
-                *(_absent(each.key) for each in also_create),
-                *(_unchanged(each.key, each.revision) for each in also_replace),
-            ],
-            success=[
-                _put(key, value),
-                *(_put(each.key, each.value) for each in also_create),
-                *(_put(each.key, each.value) for each in also_replace),
-                *(_delete(name) for name in also_delete),
-            ],
-            failure=[_get(key), *(_get(each.key) for each in also_create), *(_get(each.key) for each in also_replace)],
-        )
+        request = _transaction(key, value, revision, also_create, also_replace, also_delete)
         answer, is_repeated = await self._repeat(_TXN, request)
         if not answer.succeeded:
             if is_repeated and (written := await self._written(answer, value, revision)):
@@ -263,11 +240,7 @@ class EtcdStorage(Storage):
 
     @override
     async def delete(self, key: str, *, revision: int, also_delete: Sequence[str] = ()) -> int:
-        request = rpc_pb2.TxnRequest(
-            compare=[_unchanged(key, revision)],
-            success=[_delete(name) for name in (key, *also_delete)],
-            failure=[_get(key)],
-        )
+        request = _transaction(key, None, revision, (), (), also_delete)
         answer, is_repeated = await self._repeat(_TXN, request)
         if not answer.succeeded:
             found = answer.responses[0].response_range.kvs
@@ -411,40 +384,43 @@ def _watch_request(prefix: str, start_revision: int) -> rpc_pb2.WatchRequest:
         key=prefix.encode(),
         range_end=_end_of(prefix.encode()),
         start_revision=start_revision,
-        prev_kv=True,
         progress_notify=True,
     )
     return rpc_pb2.WatchRequest(create_request=create)
 
 
 def _storage_event(event: Any) -> StorageEvent:
-    return StorageEvent(
-        key=event.kv.key.decode(),
-        value=event.kv.value if event.type == kv_pb2.Event.PUT else None,
-        previous=event.prev_kv.value if event.HasField("prev_kv") else None,
-        revision=event.kv.mod_revision,
-    )
+    kv = event.kv
+    return StorageEvent(kv.key.decode(), kv.value if event.type == kv_pb2.Event.PUT else None, kv.mod_revision)
 
 
-# Parts of transactions, as dictionaries: protobuf copies messages when it nests them, which takes twice as long.
-_CREATE, _MOD, _EQUAL = rpc_pb2.Compare.CREATE, rpc_pb2.Compare.MOD, rpc_pb2.Compare.EQUAL
+def _transaction(
+    key: str,
+    value: bytes | None,
+    revision: int,
+    also_create: Sequence[CreateKey],
+    also_replace: Sequence[ReplaceKey],
+    also_delete: Sequence[str],
+) -> rpc_pb2.TxnRequest:
+    """Return the transaction of a write. If it fails, it reads the key, then the created and the replaced ones."""
+    request = rpc_pb2.TxnRequest()
+    _add_guarded_write(request, key.encode(), value, revision)
+    for created in also_create:
+        _add_guarded_write(request, created.key.encode(), created.value, 0)
+    for replaced in also_replace:
+        _add_guarded_write(request, replaced.key.encode(), replaced.value, replaced.revision)
+    for deleted in also_delete:
+        request.success.add().request_delete_range.key = deleted.encode()
+    return request
 
 
-def _absent(key: str) -> Any:
-    return {"key": key.encode(), "target": _CREATE, "result": _EQUAL, "create_revision": 0}
-
-
-def _unchanged(key: str, revision: int) -> Any:
-    return {"key": key.encode(), "target": _MOD, "result": _EQUAL, "mod_revision": revision}
-
-
-def _put(key: str, value: bytes) -> Any:
-    return {"request_put": {"key": key.encode(), "value": value}}
-
-
-def _get(key: str) -> Any:
-    return {"request_range": {"key": key.encode()}}
-
-
-def _delete(key: str) -> Any:
-    return {"request_delete_range": {"key": key.encode()}}
+def _add_guarded_write(request: rpc_pb2.TxnRequest, key: bytes, value: bytes | None, revision: int) -> None:
+    """Add a put (a deletion for None) of a key that must be at a revision (absent for 0)."""
+    compare = request.compare.add()
+    compare.key, compare.target, compare.mod_revision = key, rpc_pb2.Compare.MOD, revision
+    if value is None:
+        request.success.add().request_delete_range.key = key
+    else:
+        put = request.success.add().request_put
+        put.key, put.value = key, value
+    request.failure.add().request_range.key = key

@@ -36,11 +36,10 @@ class Page(NamedTuple):
 
 
 class StorageEvent(NamedTuple):
-    """A change of one key. `value` is None for a deletion, `previous` is None for a new key."""
+    """A change of one key. `value` is None for a deletion."""
 
     key: str
     value: bytes | None
-    previous: bytes | None
     revision: int
 
 

@@ -33,7 +33,8 @@ class MemoryStorage(Storage):
     def __init__(self, *, progress_s: float = 1.0) -> None:
         """Create an empty storage; idle watches report progress every `progress_s` seconds."""
         self._values: SortedDict[str, Stored] = SortedDict()
-        self._history: list[StorageEvent] = []
+        # Each change, with the version that it replaced.
+        self._history: list[tuple[StorageEvent, Stored | None]] = []
         self._revision = 1
         self._oldest = 1
         self._progress_s = progress_s
@@ -57,18 +58,14 @@ class MemoryStorage(Storage):
         if revision < self._oldest:
             raise Compacted(self._oldest)
         values = SortedDict(self._values)
-        for event in reversed(self._history):
+        for event, previous in reversed(self._history):
             if event.revision <= revision:
                 break
-            if event.previous is None:
+            if previous is None:
                 values.pop(event.key, None)
             else:
-                values[event.key] = Stored(event.key, event.previous, self._revision_before(event))
+                values[event.key] = previous
         return values
-
-    def _revision_before(self, event: StorageEvent) -> int:
-        earlier = (e.revision for e in reversed(self._history) if e.key == event.key and e.revision < event.revision)
-        return next(earlier, self._oldest)
 
     @override
     async def create(
@@ -121,10 +118,10 @@ class MemoryStorage(Storage):
                 del self._values[key]
             else:
                 self._values[key] = Stored(key, value, self._revision)
-            self._history.append(StorageEvent(key, value, known.value if known else None, self._revision))
+            self._history.append((StorageEvent(key, value, self._revision), known))
         if len(self._history) > HISTORY_MAX:
             del self._history[: HISTORY_MAX // 2]
-            self._oldest = self._history[0].revision
+            self._oldest = self._history[0][0].revision
         for wake, prefix in self._watches.items():
             if any(key.startswith(prefix) for key, _ in changes):
                 wake.set()
@@ -134,7 +131,7 @@ class MemoryStorage(Storage):
     async def compact(self, revision: int) -> None:
         if revision <= self._oldest:
             return
-        self._history = [event for event in self._history if event.revision > revision]
+        self._history = [(event, previous) for event, previous in self._history if event.revision > revision]
         self._oldest = revision
 
     @override
@@ -171,9 +168,9 @@ class MemoryStorage(Storage):
 
     def _tail(self, revision: int) -> builtins.list[StorageEvent]:
         index = len(self._history)
-        while index and self._history[index - 1].revision > revision:
+        while index and self._history[index - 1][0].revision > revision:
             index -= 1
-        return self._history[index:]
+        return [event for event, _ in self._history[index:]]
 
 
 def _puts(created: Sequence[CreateKey], replaced: Sequence[ReplaceKey]) -> builtins.list[tuple[str, bytes]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import attrgetter
 from typing import Any, ClassVar
 
 from steersman.core.v1.pod_pb2 import Pod
@@ -27,14 +28,14 @@ class PodStrategy(Strategy):
 
     message = Pod
     fields: ClassVar = {
-        "spec.nodeName": lambda pod: str(pod.spec.node_name),
-        "spec.schedulerName": lambda pod: str(pod.spec.scheduler_name),
-        "spec.restartPolicy": lambda pod: str(pod.spec.restart_policy),
-        "spec.serviceAccountName": lambda pod: str(pod.spec.service_account_name),
-        "spec.hostNetwork": lambda pod: str(bool(pod.spec.host_network)).lower(),
-        "status.phase": lambda pod: str(pod.status.phase),
-        "status.podIP": lambda pod: str(pod.status.pod_ip),
-        "status.nominatedNodeName": lambda pod: str(pod.status.nominated_node_name),
+        "spec.nodeName": attrgetter("spec.node_name"),
+        "spec.schedulerName": attrgetter("spec.scheduler_name"),
+        "spec.restartPolicy": attrgetter("spec.restart_policy"),
+        "spec.serviceAccountName": attrgetter("spec.service_account_name"),
+        "spec.hostNetwork": lambda pod: "true" if pod.spec.host_network else "false",
+        "status.phase": attrgetter("status.phase"),
+        "status.podIP": attrgetter("status.pod_ip"),
+        "status.nominatedNodeName": attrgetter("status.nominated_node_name"),
     }
     indexed_fields = ("spec.nodeName",)
     shares_specs = True
@@ -56,11 +57,12 @@ class PodStrategy(Strategy):
     @override
     def prepare_create(self, obj: Any) -> None:
         obj.ClearField("status")
-        obj.status.phase = "Pending"
-        obj.status.qos_class = self._qos_classes.get(obj.spec, lambda: qos_class(obj.spec))
-        if obj.spec.scheduling_gates:
+        spec, status = obj.spec, obj.status
+        status.phase = "Pending"
+        status.qos_class = self._qos_classes.get(spec, lambda: qos_class(spec))
+        if spec.scheduling_gates:
             message = "scheduling waits until all schedulingGates are removed"
-            obj.status.conditions.add(type="PodScheduled", status="False", reason="SchedulingGated", message=message)
+            status.conditions.add(type="PodScheduled", status="False", reason="SchedulingGated", message=message)
         defaulting.label_keys(obj)
 
     @override

@@ -6,7 +6,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from steersman.meta.v1.requests_pb2 import ADDED, DELETED, MODIFIED
 from steersman.selectors import EVERYTHING, Selector
@@ -20,8 +20,7 @@ BATCH_BYTES = 256 * 1024
 PUSHES_PER_PAUSE = 50
 
 
-@dataclass(frozen=True, slots=True)
-class CacheEntry:
+class CacheEntry(NamedTuple):
     """An object in the cache.
 
     Attributes:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any
 
@@ -15,6 +15,7 @@ from typing_extensions import override
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+from apiserver.watchcache.cache import WatchCache
 
 Amounts = dict[str, Decimal]
 
@@ -29,10 +30,12 @@ class LimitRanger(AdmissionPlugin):
         self._ranges = ranges
 
     @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._ranges.cache,)
+
+    @override
     async def admit(self, write: WriteAttributes) -> None:
         kind = write.kind.kind
-        if not len(self._ranges.cache):
-            return
         if write.operation == UPDATE and (write.old is None or _has_same_resources(kind, write.obj, write.old)):
             return
         prefix = self._ranges.key(write.obj.metadata.namespace, "")

@@ -7,7 +7,7 @@ Releases are not charged here: the quota controller recounts after deletions.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Any
 from weakref import WeakValueDictionary
@@ -22,6 +22,7 @@ from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, GuardedWrite, WriteAttributes, WriteGuard
 from apiserver.registry.registry import Registry
 from apiserver.storage.interface import KeyChanged, ReplaceKey, Storage
+from apiserver.watchcache.cache import WatchCache
 
 QUOTAS = "steersman.core.v1.ResourceQuotas"
 ATTEMPTS = 64
@@ -40,6 +41,10 @@ class QuotaAdmission(AdmissionPlugin):
         self._storage = storage
         # Writers of one namespace queue here instead of conflicting. The store detects those of other apiservers.
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+
+    @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._quotas.cache,)
 
     @override
     async def admit(self, write: WriteAttributes) -> None:

@@ -18,14 +18,15 @@ class DefaultTolerationSeconds(AdmissionPlugin):
     operations = (CREATE,)
 
     def __init__(self, not_ready_s: int, unreachable_s: int) -> None:
-        self._tolerations = [
-            Toleration(key=key, operator="Exists", effect="NoExecute", toleration_seconds=seconds)
+        self._tolerations = {
+            key: Toleration(key=key, operator="Exists", effect="NoExecute", toleration_seconds=seconds)
             for key, seconds in ((NOT_READY, not_ready_s), (UNREACHABLE, unreachable_s))
-        ]
+        }
 
     @override
     async def admit(self, write: WriteAttributes) -> None:
         tolerations = write.obj.spec.tolerations
-        own = {each.key for each in tolerations if each.effect in ("", "NoExecute")}
-        if "" not in own:
-            tolerations.extend([each for each in self._tolerations if each.key not in own])
+        own = {each.key for each in tolerations if each.effect in ("", "NoExecute")} if tolerations else ()
+        for key, toleration in self._tolerations.items():
+            if key not in own and "" not in own:
+                tolerations.append(toleration)

@@ -15,6 +15,8 @@ from apiserver.registry.registry import Registry
 
 SHOWN_MAX = 8
 
+_MODE_LABELS = frozenset(f"{PREFIX}{mode}" for mode in pod_security.MODES)
+
 
 class PodSecurity(AdmissionPlugin):
     """Rejects pods that violate the level "enforce". For "warn" and "audit", pod templates are checked as well."""
@@ -36,6 +38,8 @@ class PodSecurity(AdmissionPlugin):
             return
         entry = self._namespaces.cache.get(self._namespaces.key("", write.obj.metadata.namespace))
         labels = entry.labels if entry is not None else {}
+        if _MODE_LABELS.isdisjoint(labels):
+            return
         levels = {mode: labels.get(f"{PREFIX}{mode}", PRIVILEGED) for mode in pod_security.MODES}
         if all(level == PRIVILEGED for level in levels.values()):
             return

@@ -61,4 +61,4 @@ class Priority(AdmissionPlugin):
 
     def _default(self) -> Any:
         """Return the default class. Two apiservers can admit two at once; then the one with the lower value counts."""
-        return min(self._defaults, key=lambda each: each.value, default=None)
+        return min(self._defaults, key=lambda each: each.value) if self._defaults else None

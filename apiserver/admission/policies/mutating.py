@@ -12,6 +12,7 @@ from steersman.meta.v1 import requests_pb2
 from steersman.rules.admission.binding import Binding
 from steersman.rules.admission.match_conditions import ConditionError
 from steersman.rules.validation.admission.admission_policy import JSON_PATCH
+from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.mutations import MutationStep, Mutator
@@ -24,6 +25,7 @@ from apiserver.apply.merge import merge_fields
 from apiserver.authz.authorizer import Authorizer
 from apiserver.patch import patches
 from apiserver.registry.registry import Registry
+from apiserver.watchcache.cache import WatchCache
 
 if TYPE_CHECKING:
     from steersman.rules.admission.mutating_policy import MutatingPolicy, Mutation
@@ -41,6 +43,10 @@ class MutatingPolicies(Mutator):
         self._namespaces = registries["steersman.core.v1.Namespaces"]
         self._index: PolicyIndex[MutatingPolicy] = PolicyIndex(registries[POLICIES], registries[BINDINGS])
         self._authorizer = authorizer
+
+    @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._registries[BINDINGS].cache,)
 
     def steps(self, write: WriteAttributes) -> Sequence[MutationStep]:
         """Return a step for each binding."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from steersman.rules.admission.binding import Binding
@@ -17,6 +17,7 @@ from apiserver.admission.policies.index import PolicyIndex
 from apiserver.admission.reviewed_requests import OPERATIONS, decider, reviewed_request, subresource_of
 from apiserver.authz.authorizer import Authorizer
 from apiserver.registry.registry import Registry
+from apiserver.watchcache.cache import WatchCache
 
 if TYPE_CHECKING:
     from steersman.cel.functions.authorizer import AccessQuestion
@@ -38,6 +39,10 @@ class ValidatingPolicies(AdmissionPlugin):
         self._namespaces = registries["steersman.core.v1.Namespaces"]
         self._index: PolicyIndex[ValidatingPolicy] = PolicyIndex(registries[POLICIES], registries[BINDINGS])
         self._authorizer = authorizer
+
+    @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._registries[BINDINGS].cache,)
 
     @override
     async def admit(self, write: WriteAttributes) -> None:

@@ -26,6 +26,7 @@ from apiserver.admission.webhooks.review import Answer
 from apiserver.authz.authorizer import Authorizer
 from apiserver.patch import patches
 from apiserver.registry.registry import Registry
+from apiserver.watchcache.cache import WatchCache
 from apiserver.watchcache.watcher import CacheEntry
 from apiserver.webhooks.caller import WebhookFailure
 
@@ -52,7 +53,7 @@ class WebhookDispatcher:
         client: WebhookClient,
         clock: Clock,
     ) -> None:
-        self._configurations = configurations
+        self.configurations = configurations
         self._namespaces = namespaces
         self._authorizer = authorizer
         self._client = client
@@ -67,12 +68,12 @@ class WebhookDispatcher:
 
     def find(self, write: WriteAttributes) -> list[Webhook]:
         """Return the webhooks that can be for a write, in the order of their configurations' names."""
-        if not len(self._configurations.cache):
+        if not len(self.configurations.cache):
             return []
         kind: Kind = write.kind
         key = (kind.service, subresource_of(write), OPERATIONS[write.operation])
         if key not in self._found:
-            entries = self._configurations.cache.entries()
+            entries = self.configurations.cache.entries()
             each_webhook = (webhook for entry in entries for webhook in entry.cache_data)
             self._found[key] = [each for each in each_webhook if each.matcher.handles(kind, *key[1:])]
         return self._found[key]
@@ -126,6 +127,10 @@ class ValidatingWebhooks(AdmissionPlugin):
         self._dispatcher = dispatcher
 
     @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._dispatcher.configurations.cache,)
+
+    @override
     async def admit(self, write: WriteAttributes) -> None:
         webhooks = self._dispatcher.find(write)
         if not webhooks:
@@ -143,6 +148,10 @@ class MutatingWebhooks(Mutator):
 
     def __init__(self, dispatcher: WebhookDispatcher) -> None:
         self._dispatcher = dispatcher
+
+    @override
+    def configuration(self) -> Sequence[WatchCache]:
+        return (self._dispatcher.configurations.cache,)
 
     def steps(self, write: WriteAttributes) -> Sequence[MutationStep]:
         """Return a step for each webhook."""

@@ -104,9 +104,9 @@ async def test_a_watch_reports_every_change_in_order_with_what_was_before(storag
     fourth = await storage.delete(f"{prefix}a", revision=second)
     await storage.create("/elsewhere" + prefix + "x", b"")
     assert await watching == [
-        StorageEvent(f"{prefix}a", b"2", b"1", second),
-        StorageEvent(f"{prefix}b", b"3", None, third),
-        StorageEvent(f"{prefix}a", None, b"2", fourth),
+        StorageEvent(f"{prefix}a", b"2", second),
+        StorageEvent(f"{prefix}b", b"3", third),
+        StorageEvent(f"{prefix}a", None, fourth),
     ]
 
 
@@ -182,7 +182,7 @@ async def test_a_watch_resumes_between_any_two_writes_that_were_made_at_once(sto
     keys = [f"{prefix}{number:02}" for number in range(20)]
     revisions = await asyncio.gather(*(storage.create(key, b"1") for key in keys))
     assert len(set(revisions)) == len(keys)
-    in_order = [StorageEvent(key, b"1", None, revision) for revision, key in sorted(zip(revisions, keys, strict=True))]
+    in_order = [StorageEvent(key, b"1", revision) for revision, key in sorted(zip(revisions, keys, strict=True))]
     for seen, revision in enumerate([before, *sorted(revisions)[:-1]]):
         assert await collect(storage, prefix, revision, len(keys) - seen) == in_order[seen:]
 

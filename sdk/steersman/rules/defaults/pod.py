@@ -50,7 +50,10 @@ def label_keys(obj: Any) -> None:
 
     Later changes of the labels do not affect the selectors.
     """
-    spec, labels = obj.spec, obj.metadata.labels
+    spec = obj.spec
+    if not spec.topology_spread_constraints and not spec.HasField("affinity"):
+        return
+    labels = obj.metadata.labels
     terms = list(spec.topology_spread_constraints)
     for affinity in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.HasField("affinity") else ():
         terms += affinity.required_during_scheduling_ignored_during_execution

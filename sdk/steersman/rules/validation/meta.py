@@ -32,11 +32,16 @@ def validate(metadata: Any, *, namespaced: bool, name_rule: Names) -> list[Field
             found += names.label_1123("metadata.namespace", metadata.namespace)
     elif metadata.namespace:
         found += violation("metadata.namespace", "must be empty: this kind is cluster-scoped")
-    found += names.labels("metadata.labels", metadata.labels)
-    found += names.annotation_map("metadata.annotations", metadata.annotations)
-    for index, value in enumerate(metadata.finalizers):
-        found += names.finalizer(f"metadata.finalizers[{index}]", value)
-    found += _owners(metadata.owner_references)
+    # Most of these are empty, which is quicker to test than to iterate over.
+    if metadata.labels:
+        found += names.labels("metadata.labels", metadata.labels)
+    if metadata.annotations:
+        found += names.annotation_map("metadata.annotations", metadata.annotations)
+    if metadata.finalizers:
+        for index, value in enumerate(metadata.finalizers):
+            found += names.finalizer(f"metadata.finalizers[{index}]", value)
+    if metadata.owner_references:
+        found += _owners(metadata.owner_references)
     return found
 
 
