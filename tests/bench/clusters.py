@@ -72,6 +72,10 @@ class Cluster:
         self.members = {name: Member(name, folder, free_port(), free_port(), command, tree) for name in NAMES}
         self.initial = ",".join(f"{name}={member.peer_url}" for name, member in self.members.items())
 
+    @property
+    def processes(self) -> list[subprocess.Popen[bytes]]:
+        return [member.process for member in self.members.values() if member.process is not None]
+
     def start(self, *names: str) -> None:
         for name in names or NAMES:
             self.members[name].start(self.initial)

@@ -16,7 +16,8 @@ from steersman.clock import RealClock, to_timestamp
 from steersman.core.v1 import Pod, Service
 
 from tests.bench.figures import Figure
-from tests.bench.scheduler_end_to_end import all_of, cpu_s
+from tests.bench.processes import cpu_s
+from tests.bench.scheduler_end_to_end import all_of
 from tests.e2e.cluster import EXAMPLE, World, cut_power, is_ready, world
 from tests.scheduler.control_plane import ControlPlane
 from tests.sdk.test_testing import deployment

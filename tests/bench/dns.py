@@ -17,7 +17,7 @@ from addons.dns.resolver import Resolver
 from addons.dns.server import DnsServer
 from addons.dns.zone import A, ResourceRecord, Zone
 from tests.bench.figures import Figure
-from tests.bench.scheduler_end_to_end import cpu_s
+from tests.bench.processes import cpu_s
 
 HOST = "127.0.0.1"
 SERVICES, SECONDS, WINDOW = 1000, 5, 32

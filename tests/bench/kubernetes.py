@@ -32,6 +32,7 @@ from steersman.pki import Authority, write_identity
 from tests.bench import scheduler_end_to_end
 from tests.bench.figures import Figure
 from tests.bench.http2_load import NUMBER, Call, Identity, LoadFailed, build, grpc_call, send
+from tests.bench.processes import cpu_s
 from tests.bench.scheduler import HOST, node, template
 from tests.scheduler.control_plane import ControlPlane, free_port
 
@@ -269,7 +270,7 @@ def _requests(ours: Server, theirs: Server) -> list[Figure]:
 
 
 def _cpu_s(server: Server) -> float:
-    return sum(scheduler_end_to_end.cpu_s(process) for process in server.processes)
+    return sum(cpu_s(process) for process in server.processes)
 
 
 def _memory_mb(server: Server) -> float:

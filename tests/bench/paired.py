@@ -32,14 +32,15 @@ from tests.bench.clusters import Cluster, running, store_command
 from tests.bench.figures import Figure
 from tests.bench.http2_load import NUMBER
 from tests.bench.kubernetes import Steersman, load
+from tests.bench.processes import cpu_s, wait_until_idle
 from tests.bench.scheduler import template
-from tests.bench.scheduler_end_to_end import cpu_s, make_nodes
+from tests.bench.scheduler_end_to_end import make_nodes
 from tests.bench.store import EVENTS, events_per_s, puts_per_s
 from tests.scheduler.control_plane import ControlPlane
 
 ROUNDS = 16
 CREATES, GETS, READ = 1_200, 6_000, 100
-BINDINGS, BINDING_ROUNDS = 1_000, 8
+BINDINGS, BINDING_ROUNDS = 1_000, 12
 PUT_ROUND_S = 0.6
 BOOKMARK_BYTES_MAX = 100
 LOADS = "creates gets bindings puts events"
@@ -72,6 +73,7 @@ class _Side:
             await self.prepare()
         before = sum(map(cpu_s, self.processes))
         requests, seconds = await self.round()
+        await wait_until_idle(self.processes)
         return requests / seconds, (sum(map(cpu_s, self.processes)) - before) * 1000 / requests
 
 
@@ -211,7 +213,7 @@ async def _stores(base: Path, loads: set[str]) -> list[Figure]:
                 return [
                     _Side(
                         cluster.kind,
-                        [member.process for member in cluster.members.values() if member.process is not None],
+                        cluster.processes,
                         lambda cluster=cluster: measure(cluster),
                     )
                     for cluster in clusters

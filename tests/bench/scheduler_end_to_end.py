@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
-import subprocess
 import tempfile
 import time
 from collections.abc import Awaitable, Callable
@@ -17,6 +15,7 @@ from typing import Any
 
 from steersman.client import Api
 
+from tests.bench.processes import cpu_s
 from tests.bench.scheduler import PEER, made_from, node, template
 from tests.scheduler.control_plane import ControlPlane
 
@@ -50,12 +49,6 @@ async def make_nodes(api: Api) -> None:
         await api.nodes.update_status(made)
 
     await all_of(NODES, one)
-
-
-def cpu_s(process: subprocess.Popen[bytes]) -> float:
-    """Return the CPU time of a process in seconds."""
-    fields = Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 async def measured() -> tuple[float, dict[str, float]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import operator
 import statistics
 import sys
 import tempfile
@@ -18,10 +19,14 @@ from grpcwire.client.channel import Channel, ChannelOptions
 
 from tests.bench.clusters import Cluster, Member, side_by_side
 from tests.bench.figures import Figure
+from tests.bench.processes import wait_until_idle
 
 ROUNDS = 3
 ROUND_S = 3.0
-CLIENTS = (1, 16, 64, 256)
+# Puts and events have aims that are close to their ratios, and so need more turns.
+SHORT_ROUNDS, SHORT_ROUND_S = 15, 1.0
+# Ratio to etcd, by the number of clients.
+PUT_AIMS = {1: 0.9, 16: 1.3, 64: 1.4, 256: 1.5}
 CONNECTIONS = 8
 VALUE = b"v" * 256
 PACED_PER_S = 1000
@@ -47,26 +52,33 @@ def run() -> list[Figure]:
         ) -> None:
             _say(name)
             results: dict[str, list[float]] = {ours.kind: [], theirs.kind: []}
-            for _ in range(rounds):
-                for cluster in (ours, theirs):
+            for turn in range(rounds):
+                for cluster in (theirs, ours) if turn % 2 else (ours, theirs):
                     results[cluster.kind].append(measure(cluster))
+                    runner.run(wait_until_idle(cluster.processes))
             mine, peers = (statistics.median(results[cluster.kind]) for cluster in (ours, theirs))
-            figures.append(Figure(name, mine, unit, aim, theirs.kind, peers, mine / peers))
+            ratio = statistics.median(map(operator.truediv, results[ours.kind], results[theirs.kind]))
+            figures.append(Figure(name, mine, unit, aim, theirs.kind, peers, ratio))
 
         def asynchronous(work: Callable[[Member], Awaitable[float]]) -> Callable[[Cluster], float]:
             return lambda cluster: runner.run(_of(work(cluster.leader())))
 
         compare("p99 of a put at 1,000 puts/s", "ms", "ratio <= 2", asynchronous(paced_p99_ms))
-        for clients in CLIENTS:
-            aim = "" if 1 < clients < 64 else "ratio >= 1" if clients > 1 else "ratio >= 0.7"
-            compare(f"puts/s, {clients} clients", "/s", aim, asynchronous(lambda at, n=clients: puts_per_s(at, n)))
-        # A snapshot of the data just written is now in progress.
-        compare("p99 of a put at 1,000 puts/s, right behind these", "ms", "", asynchronous(paced_p99_ms))
+        for clients, aim in PUT_AIMS.items():
+            measure = asynchronous(lambda at, n=clients: puts_per_s(at, n, SHORT_ROUND_S))
+            compare(f"puts/s, {clients} clients", "/s", f"ratio >= {aim}", measure, rounds=SHORT_ROUNDS)
+        compare("p99 of a put at 1,000 puts/s, right behind a burst", "ms", "", asynchronous(p99_after_burst_ms))
         for what, serializable in (("linearizable", False), ("serializable", True)):
             for clients in (1, 64):
                 measure = asynchronous(lambda at, n=clients, s=serializable: gets_per_s(at, n, serializable=s))
                 compare(f"{what} gets/s, {clients} clients", "/s", "ratio >= 0.7", measure)
-        compare("events/s to 1,000 watchers of one key", "/s", "ratio >= 1", asynchronous(events_per_s))
+        compare(
+            "events/s to 1,000 watchers of one key",
+            "/s",
+            "ratio >= 1.2",
+            asynchronous(events_per_s),
+            rounds=SHORT_ROUNDS,
+        )
         _say("time without a leader after kill -9 of it")
         silences = {cluster.kind: [runner.run(silence_s(cluster)) for _ in range(KILLS)] for cluster in (ours, theirs)}
         mine, peers = statistics.median(silences[ours.kind]), statistics.median(silences[theirs.kind])
@@ -191,6 +203,12 @@ async def paced_p99_ms(member: Member) -> float:
             calls.append(asyncio.ensure_future(one(number, due)))
         await asyncio.gather(*calls)
         return statistics.quantiles(took, n=100)[98] * 1000
+
+
+async def p99_after_burst_ms(member: Member) -> float:
+    """Return the same while a snapshot of the data of a burst may be in progress."""
+    await puts_per_s(member, max(PUT_AIMS))
+    return await paced_p99_ms(member)
 
 
 async def events_per_s(member: Member) -> float:
