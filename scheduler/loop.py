@@ -80,6 +80,7 @@ class SchedulingLoop:
         self._wakeup = wakeup
         self._clock = clock
         self._metrics = metrics
+        self._scheduled = metrics.attempts.labels(result="scheduled")
         self._is_leader = is_leader
         self._last_housekeeping = 0.0
 
@@ -120,7 +121,7 @@ class SchedulingLoop:
 
     async def _handle(self, result: AttemptResult) -> None:
         if isinstance(result, Assignment):
-            self._metrics.attempts.labels(result="scheduled").inc()
+            self._scheduled.inc()
             self._metrics.waited.observe(result.waited_s)
             log.debug("pod assigned", pod=str(result.pod), node=result.node)
             await self._binder.bind(result)

@@ -53,6 +53,7 @@ class ObjectUpdater:
 
     def __init__(self, steps: WriteSteps) -> None:
         self._steps = steps
+        self._log = log.bind()
 
     async def update(self, user: User, obj: Any, options: WriteOptions) -> WriteResult:
         """Replace an object, except for its status.
@@ -203,7 +204,7 @@ class ObjectUpdater:
         if isinstance(outcome, KeyChanged):
             return outcome
         part = "status" if update_kind.status else "object"
-        log.debug(
+        self._log.debug(
             "updated", resource=steps.resource, name=new.metadata.name, part=part, user=user.name, revision=outcome
         )
         return WriteResult(new, outcome, warnings)

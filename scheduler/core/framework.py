@@ -190,38 +190,31 @@ class Framework:
         return next((p.timeout_s for p in self.filters if isinstance(p, VolumeBinding)), BIND_TIMEOUT_S)
 
     def _best(self, cache: TemplateCache, masked: Scores, template: Template) -> SelectedNode | None:
-        if not len(masked):
+        rows = cache.feasible_rows if masked is cache.masked else np.flatnonzero(masked >= 0)
+        if not len(rows):
             return None
-        if cache.raw or self.cluster_scores:
-            rows: NDArray[np.intp] | None = None
-            added: Scores | None = None
-            for position, column in cache.raw.items():
-                rows = np.flatnonzero(masked >= 0) if rows is None else rows
-                plugin, weight = self.profile.plugins[position]
-                scaled = plugin.normalize(column[rows]) * weight
+        added: Scores | None = None
+        for position, column in cache.raw.items():
+            plugin, weight = self.profile.plugins[position]
+            scaled = plugin.normalize(column[rows]) * weight
+            added = scaled if added is None else added + scaled
+        for plugin, weight in self.cluster_scores:
+            scores = plugin.score(template, self.cluster, rows)
+            if scores is not None:
+                scaled = plugin.normalize(scores) * weight
                 added = scaled if added is None else added + scaled
-            for plugin, weight in self.cluster_scores:
-                if rows is None:
-                    rows = np.flatnonzero(masked >= 0)
-                scores = plugin.score(template, self.cluster, rows) if len(rows) else None
-                if scores is not None:
-                    scaled = plugin.normalize(scores) * weight
-                    added = scaled if added is None else added + scaled
-            if rows is not None and added is not None and len(rows):
-                return self._pick(masked[rows] + added, rows, len(rows))
-        return self._pick(masked, None, -1)
+        if added is None:
+            return self._pick(masked, None, len(rows))
+        return self._pick(masked[rows] + added, rows, len(rows))
 
     def _pick(self, scores: Scores, rows: NDArray[np.intp] | None, feasible: int) -> SelectedNode | None:
-        if not len(scores):
-            return None
-        highest = int(scores.max())
+        highest = int(scores[scores.argmax()])
         if highest < 0:
             return None
-        ties = np.flatnonzero(scores == highest)
+        (ties,) = (scores == highest).nonzero()
         position = int(ties[0] if len(ties) == 1 else ties[self._source.randrange(len(ties))])
         row = position if rows is None else int(rows[position])
-        count = feasible if feasible >= 0 else int(np.count_nonzero(scores >= 0))
-        return SelectedNode(row, self.cluster.node_name(row), highest, count)
+        return SelectedNode(row, self.cluster.node_name(row), highest, feasible)
 
     def _decide_among(self, template: Template, rows: NDArray[np.intp]) -> SelectedNode | Diagnosis:
         """Decide among a few rows, without a cache."""

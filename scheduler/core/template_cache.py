@@ -55,6 +55,15 @@ class TemplateCache:
         self._node_total: Scores = np.zeros(0, np.int64)
         self._altered = self._touched = -1
         self._version: tuple[int, ...] = ()
+        self._feasible_rows: NDArray[np.intp] | None = None
+
+    @property
+    def feasible_rows(self) -> NDArray[np.intp]:
+        """The rows that pass. They are searched again only after one has begun or ceased to."""
+        if self._feasible_rows is None:
+            self._feasible_rows = np.flatnonzero(self.feasible)
+            self._feasible_rows.flags.writeable = False
+        return self._feasible_rows
 
     def refresh(self, cluster: Cluster) -> None:
         """Recompute the rows that changed since the last call."""
@@ -87,6 +96,7 @@ class TemplateCache:
         self.total = np.zeros(height, np.int64)
         self.masked = np.zeros(height, np.int64)
         self.raw = {}
+        self._feasible_rows = None
         self._node_codes = np.zeros(height, np.int32)
         self._node_total = np.zeros(height, np.int64)
 
@@ -120,7 +130,10 @@ class TemplateCache:
                 total += weight * scores
         feasible = codes == PASS
         self.codes[rows] = codes
-        self.feasible[rows] = feasible
+        # As bytes, because NumPy's comparison takes several times as long for the usual single row.
+        if feasible.tobytes() != self.feasible[rows].tobytes():
+            self.feasible[rows] = feasible
+            self._feasible_rows = None
         self.total[rows] = total
         self.masked[rows] = np.where(feasible, total, -1)
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from typing import Any
 
 from steersman.selectors import IN, Requirement, Selector
 from typing_extensions import override
@@ -20,6 +21,7 @@ from apiserver.admission.limits import capacity_rule
 from apiserver.admission.limits.capacity_rule import Amounts
 from apiserver.admission.plugin import UPDATE, AdmissionPlugin, GuardedWrite, WriteAttributes, WriteGuard
 from apiserver.registry.registry import Registry
+from apiserver.registry.spec_cache import SpecCache
 from apiserver.storage.interface import KeyChanged, ReplaceKey, Storage, Stored
 from apiserver.watchcache.watcher import WatchSelector
 
@@ -39,6 +41,7 @@ class NodeCapacity(AdmissionPlugin):
         self._nodes = nodes
         self._storage = storage
         self._usage: dict[str, _NodeUsage] = {}
+        self._requests = SpecCache[Amounts]()
 
     @override
     async def admit(self, write: WriteAttributes) -> None:
@@ -50,7 +53,17 @@ class NodeCapacity(AdmissionPlugin):
             if usage is None:
                 usage = self._usage[node] = _NodeUsage(node, self._pods, self._nodes, self._storage)
             key = self._pods.key(write.obj.metadata.namespace, write.obj.metadata.name)
-            write.guard = _BindingGuard(usage, write, key)
+            write.guard = _BindingGuard(usage, write, key, self._requests_of(write.obj))
+
+    def _requests_of(self, pod: Any) -> Amounts:
+        spec = pod.spec
+        node = spec.node_name
+        # Without their nodes, the pods of a workload have equal specs.
+        spec.ClearField("node_name")
+        try:
+            return self._requests.get(spec, lambda: capacity_rule.pod_requests(pod))
+        finally:
+            spec.node_name = node
 
 
 class _NodeUsage:
@@ -134,12 +147,12 @@ class _NodeUsage:
 class _BindingGuard(WriteGuard):
     """Stores a binding only while the pod fits, and together with the guard of another plugin, if there is one."""
 
-    def __init__(self, usage: _NodeUsage, write: WriteAttributes, key: str) -> None:
+    def __init__(self, usage: _NodeUsage, write: WriteAttributes, key: str, requested: Amounts) -> None:
         self._usage = usage
         self._inner = write.guard
         self._name = write.obj.metadata.name
         self._key = key
-        self._requested = capacity_rule.pod_requests(write.obj)
+        self._requested = requested
 
     @override
     async def commit(self, write: GuardedWrite) -> int:

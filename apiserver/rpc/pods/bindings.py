@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
+from functools import lru_cache
 from typing import Any
 
 import grpc
 import structlog
 from google.protobuf.any_pb2 import Any as AnyMessage
+from google.protobuf.timestamp_pb2 import Timestamp
 from google.rpc import error_details_pb2, status_pb2
-from steersman.clock import Clock, to_timestamp
+from steersman.clock import Clock
+from steersman.core.v1 import PodCondition
 from steersman.core.v1.pod_pb2 import PodBindManyRequest, PodBindManyResponse, PodBindRequest
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
@@ -99,27 +102,34 @@ class BindingHandlers:
     async def _bind(self, user: User, request: PodBindRequest) -> WriteResult:
         if not request.node_name:
             raise errors.BadRequest("node_name", "required")
-        now = to_timestamp(self._clock.now(), whole_seconds=True)
+        now_s = int(self._clock.now().timestamp())
 
         async def bind(pod: Any) -> Any:
+            spec, status = pod.spec, pod.status
             if pod.metadata.HasField("deletion_timestamp"):
                 raise errors.FailedPrecondition(f"pod {request.name!r} is being deleted")
-            if pod.spec.node_name:
-                raise errors.Conflict("pods", request.name, f"it is already bound to node {pod.spec.node_name!r}")
-            if pod.spec.scheduling_gates:
-                gates = ", ".join(gate.name for gate in pod.spec.scheduling_gates)
+            if spec.node_name:
+                raise errors.Conflict("pods", request.name, f"it is already bound to node {spec.node_name!r}")
+            if spec.scheduling_gates:
+                gates = ", ".join(gate.name for gate in spec.scheduling_gates)
                 raise errors.FailedPrecondition(f"pod {request.name!r} has scheduling gates: {gates}")
-            pod.spec.node_name = request.node_name
-            kept = [condition for condition in pod.status.conditions if condition.type != "PodScheduled"]
-            del pod.status.conditions[:]
-            pod.status.conditions.extend(kept)
-            pod.status.conditions.add(type="PodScheduled", status="True", last_transition_time=now)
-            pod.status.ClearField("nominated_node_name")
+            spec.node_name = request.node_name
+            conditions = status.conditions
+            for index in reversed(range(len(conditions))):
+                if conditions[index].type == "PodScheduled":
+                    del conditions[index]
+            conditions.append(_scheduled_condition(now_s))
+            status.ClearField("nominated_node_name")
             return pod
 
         return await self._pods.modify(
             user, request.namespace, request.name, bind, WriteOptions(), uid=request.uid, update_kind=BINDING
         )
+
+
+@lru_cache(maxsize=1)
+def _scheduled_condition(now_s: int) -> PodCondition:
+    return PodCondition(type="PodScheduled", status="True", last_transition_time=Timestamp(seconds=now_s))
 
 
 def _put_end(queue: asyncio.Queue[Any]) -> None:
