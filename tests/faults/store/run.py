@@ -182,16 +182,17 @@ class FaultRun:
     async def _check(self, watch_logs: list[WatchLog]) -> None:
         last = (await self._cluster.client("a").range(b"k")).header.revision
         await eventually(lambda: all(watch_log.last >= last for watch_log in watch_logs), REPAIRED_WITHIN_S)
-        final = watch_logs[0].writes
+        # A write whose caller has given up may still be committed after `last`.
+        final = watch_logs[0].writes[: last - 1]
         assert [write.revision for write in final] == list(range(2, last + 1))
         for watch_log in watch_logs[1:]:
-            assert watch_log.writes == final, "two watchers received different events"
+            assert watch_log.writes[: last - 1] == final, "two watchers received different events"
         for name in MEMBERS:
             watch = await self._cluster.client(name).watch(b"", b"\0", start_revision=1)
             events = await watch.events(last - 1)
             watch.cancel()
             log = [Write(event.kv.mod_revision, event.kv.key, event.kv.value) for event in events]
-            assert log == final, f"the log of {name} differs from the events that watchers received"
+            assert log[: last - 1] == final, f"the log of {name} differs from the events that watchers received"
         lost = [write for write in self._acknowledged.values() if final[write.revision - 2] != write]
         assert not lost, f"acknowledged writes are lost: {lost}"
         hashes = set()
