@@ -122,7 +122,8 @@ class RaftProposer(Proposer):
         self._transferring = False
         self._is_leader = False
         self._cycle_scheduled = False
-        self._is_tick_due = False
+        self._was_woken_during_sync = False
+        self._was_tick_skipped = False
         self._syncing = False
         self._durable_index = 0
         self._when_durable: list[Callable[[], None]] = []
@@ -351,18 +352,21 @@ class RaftProposer(Proposer):
         While a sync is under way, proposals and all messages but acknowledgements wait for the next cycle.
         """
         self._cycle_scheduled = False
-        self._is_tick_due = True
         if self._stopped or self.failed.done():
             return
         try:
             if self._syncing:
+                self._was_woken_during_sync = True
                 self._commit_during_sync()
                 return
-            self._transport.process_inbox()
-            if not self._journal.is_dirty:
+            # The skipped tick comes first. A follower that gets entries during each sync would never apply them.
+            if not self._was_tick_skipped:
+                self._transport.process_inbox()
+            # Received entries and votes must be durable before a tick counts them.
+            self._was_tick_skipped = self._journal.is_dirty
+            if not self._was_tick_skipped:
                 self._tick()
                 self._transport.flush_entries()
-            # Otherwise what just arrived must be durable before a tick counts it.
             if self._journal.is_dirty:
                 self._syncing = True
                 self._syncer.run(self._journal.sync, self._on_synced)
@@ -382,10 +386,12 @@ class RaftProposer(Proposer):
             self._notify_leadership()
             if node.raftCommitIndex != committed:
                 self._replication.schedule_broadcast()
+        if self._replication.is_broadcast_due and node.state == raft.LEADER:
+            self._replication.broadcast()
+        self._transport.flush_entries()
 
     def _tick(self) -> None:
         node = self.node
-        self._is_tick_due = False
         last, committed = node.last_index, node.raftCommitIndex
         local_entries = self._submit_batches()
         self._transport.run_pre_vote()
@@ -419,9 +425,12 @@ class RaftProposer(Proposer):
         except Exception as raised:
             self._fail_member(raised)
             return
-        # With other voters, the local sync alone commits nothing.
-        if self._is_tick_due or self.node.is_single_voter:
+        # With other voters, the leader's own sync commits nothing.
+        if self._was_tick_skipped or self.node.is_single_voter:
             self._cycle()
+        if self._was_woken_during_sync:
+            self._was_woken_during_sync = False
+            self.wake()
 
     def _on_durable(self) -> None:
         self._durable_index = self.node.last_index

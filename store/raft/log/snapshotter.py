@@ -117,11 +117,12 @@ class Snapshotter:
     def release_applied(self) -> None:
         """Drop applied entries from memory if there is no member to send them to. They stay on the disk."""
         if len(self._node.configuration) == 1:
-            held = self._journal.bytes_held
             # A snapshot needs the terms of the last two applied entries.
             needed = self._replica.state_machine.applied - 1
-            self._node.compact_log(self._journal.first_index_within(needed, SINGLE_MEMBER_BYTES))
-            self._released_bytes += held - self._journal.bytes_held
+            keep_from = self._journal.first_index_within(needed, SINGLE_MEMBER_BYTES)
+            entries = self._journal.entries
+            self._released_bytes += sum(len(command) for command, index, _ in entries if self.index < index < keep_from)
+            self._node.compact_log(keep_from)
 
     async def _write(self, descriptor: int, keyspace: Keyspace, head: SnapshotHead) -> None:
         chunks: list[bytes] = []

@@ -226,6 +226,19 @@ async def test_a_follower_acknowledges_after_its_sync(bench: Bench) -> None:
     await eventually(lambda: bench.said("stored"))
 
 
+async def test_a_follower_applies_entries_although_more_arrive_during_each_sync(bench: Bench) -> None:
+    bench.syncer.holds = True
+    for index in range(2, 7):
+        message = Entries(term=1, commit=index - 1, previous_index=index - 1, previous_term=int(index > 2))
+        message.entries.add(index=index, term=1, command=NO_OPERATION)
+        bench.deliver(FRIEND, 1, entries=message)
+        await turns()
+        if index > 2:
+            bench.syncer.release()
+            await turns()
+    assert (bench.node.last_index, bench.replica.state_machine.applied) == (6, 4)
+
+
 async def test_a_vote_is_sent_after_its_sync(bench: Bench) -> None:
     bench.syncer.holds = True
     bench.deliver(FRIEND, 3, vote_request=VoteRequest(term=3, last_index=1, last_term=0))
@@ -277,8 +290,10 @@ async def test_entries_in_flight_are_not_sent_again_after_an_acknowledgement(ben
 async def test_a_stalled_follower_does_not_block_a_burst(bench: Bench) -> None:
     await bench.lead()
     index = await bench.replicate() + 1
+    bench.syncer.holds = True
     put = bench.put()
     await eventually(lambda: index in bench.indexes_sent(OTHER))
+    bench.syncer.release()
     bench.acknowledge(OTHER, index)
     assert (await asyncio.wait_for(put, 5)).error is None
 
