@@ -20,6 +20,7 @@ class AdmissionChain:
     def __init__(self) -> None:
         self._plugins: Sequence[AdmissionPlugin] = ()
         self._plugins_for = cache(self._find)
+        self._in_use: dict[AdmissionPlugin, bool] = {}
 
     def use(self, plugins: Sequence[AdmissionPlugin]) -> None:
         """Set the plugins."""
@@ -31,16 +32,20 @@ class AdmissionChain:
 
     def _on_configuration_change(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
         if old is None or new is None:
-            self._plugins_for.cache_clear()
+            self._in_use.clear()
 
     def _find(self, resource: str, operation: str) -> tuple[AdmissionPlugin, ...]:
         """Return the plugins that see an operation on a kind."""
-        return tuple(plugin for plugin in self._plugins if plugin.sees(resource, operation) and _is_in_use(plugin))
+        return tuple(plugin for plugin in self._plugins if plugin.sees(resource, operation))
 
     async def admit(self, write: WriteAttributes) -> None:
         """Pass a write, or the start of a stream, through the plugins that see it. Raises as `admit` of a plugin."""
         for plugin in self._plugins_for(write.kind.qualified_plural, write.operation):
-            await plugin.admit(write)
+            # Decided at its turn: the first quota or policy may arrive while the write waits for a webhook.
+            if plugin not in self._in_use:
+                self._in_use[plugin] = _is_in_use(plugin)
+            if self._in_use[plugin]:
+                await plugin.admit(write)
         for name, text in write.audit_annotations.items():
             annotate(name, text)
 

@@ -19,11 +19,20 @@ from apiserver.watchcache.freshness import RevisionReader
 from apiserver.watchcache.watcher import CacheEntry, WatchSelector
 
 SCAN_PAGE = 500
+# Size limit of labels or fields that are shared. They stay in memory after their objects are deleted.
+SHARED_CHARACTERS_MAX = 1024
 
 
-@lru_cache(maxsize=1024)
-def _shared(keys: tuple[str, ...], values: tuple[str, ...]) -> Mapping[str, str]:
+def _mapping(keys: tuple[str, ...], values: tuple[str, ...]) -> Mapping[str, str]:
     return dict(zip(map(intern, keys), map(intern, values), strict=True))
+
+
+_remembered_mapping = lru_cache(maxsize=1024)(_mapping)
+
+
+def _shared(keys: tuple[str, ...], values: tuple[str, ...]) -> Mapping[str, str]:
+    is_small = len("".join(keys + values)) <= SHARED_CHARACTERS_MAX
+    return _remembered_mapping(keys, values) if is_small else _mapping(keys, values)
 
 
 class ObjectReader:

@@ -164,6 +164,16 @@ def registry_on(storage: Lagging) -> Registry:
     return Registry(kinds.of(ConfigMap), Strategy(), around)
 
 
+@pytest.mark.parametrize(("count", "is_remembered"), [(5, True), (1000, False)])
+async def test_only_small_sets_of_labels_are_remembered(count: int, is_remembered: bool) -> None:
+    registry = registry_on(Lagging())
+    labels = {f"label-{number}": "value" for number in range(count)}
+    stored = Stored("key", ConfigMap(metadata={"labels": labels}).SerializeToString(), 1)
+    first, second = registry.entry(stored), registry.entry(stored)
+    assert first.labels == labels
+    assert (first.labels is second.labels) == is_remembered
+
+
 async def test_a_cache_that_is_not_filled_has_no_state_however_old() -> None:
     storage = Lagging()
     await storage.create("/registry/configmaps/default/a", config_map("a").SerializeToString())

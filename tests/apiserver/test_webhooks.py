@@ -93,6 +93,19 @@ async def test_webhooks_change_objects_in_turn(served: Served, api: Api, tmp_pat
         assert dict((await api.configmaps.create(config_map(x="0"))).data) == {"x": "0", "a": "1", "b": "2"}
 
 
+async def test_a_waiting_write_meets_the_first_validating_webhook(served: Served, api: Api, tmp_path: Path) -> None:
+    async def decide(request: dict[str, Any]) -> dict[str, Any]:
+        if "a" in request["object"]["data"]:
+            return denied("just in time")
+        await enforce(served, api, configuration("Validating", server.client_config()))
+        return patched(ADD_A)
+
+    async with webhook_server(tmp_path, decide) as server:
+        await enforce(served, api, configuration("Mutating", server.client_config()))
+        with pytest.raises(errors.Forbidden, match="just in time"):
+            await api.configmaps.create(config_map(x="0"))
+
+
 async def test_an_added_container_gets_defaults(served: Served, api: Api, tmp_path: Path) -> None:
     container = {"op": "add", "path": "/spec/initContainers", "value": [{"name": "added", "image": "i:1"}]}
     rules = [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]
