@@ -168,7 +168,7 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
     def tick(self) -> None:
         """Commit what a quorum has, apply it, append queued commands, and start an election if one is due.
 
-        The journal must be durable when this is called.
+        The journal must be durable when this is called; otherwise use `commit`.
         """
         self._onTick(0.0)
         self._refresh_configuration()
