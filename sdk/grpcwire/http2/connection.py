@@ -21,6 +21,8 @@ KEEPALIVE_TIMEOUT_S = 5.0
 # Close the connection when the peer leaves more than this unread.
 UNREAD_BYTES_MAX = 4 * 1024 * 1024
 FLUSH_BYTES = 16 * 1024
+# Data of one call that is written at once, in several frames. Each write is a system call, and wakes the peer.
+WRITE_BYTES = 64 * 1024
 # More than asyncio's TLS layer takes from a socket at once, 256 KB: what does not fit would be lost if the peer closes.
 READ_BYTES = 288 * 1024
 # Time for the GOAWAY frame to leave before the transport is aborted, in seconds.
@@ -204,7 +206,7 @@ class Http2Connection(Http2State[CallT], asyncio.BufferedProtocol):
         waiting = 0
         try:
             while self.calls.get(stream) is call:
-                available = min(call.window, self.window, self.frame_bytes)
+                available = min(call.window, self.window, WRITE_BYTES)
                 if self.paused or (available <= 0 and size):
                     self.outstanding.take(size - offset - waiting)
                     waiting = size - offset
@@ -214,8 +216,7 @@ class Http2Connection(Http2State[CallT], asyncio.BufferedProtocol):
                 offset += len(part)
                 call.window -= len(part)
                 self.window -= len(part)
-                ends = last and offset == size
-                self.push(frames.frame(frames.DATA, frames.FLAG_END_STREAM if ends else 0, stream, part))
+                self.push(frames.data(stream, part, self.frame_bytes, ends_stream=last and offset == size))
                 if offset == size:
                     return
         finally:

@@ -94,6 +94,15 @@ def frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
     return _HEAD.pack(size >> 8, size & 0xFF, kind, flags, stream) + payload
 
 
+def data(stream: int, payload: bytes, frame_bytes: int, *, ends_stream: bool) -> bytes:
+    """Encode a payload as DATA frames of at most `frame_bytes`; an empty one is one frame."""
+    flags = FLAG_END_STREAM if ends_stream else 0
+    if len(payload) <= frame_bytes:
+        return frame(DATA, flags, stream, payload)
+    *parts, last = (payload[start : start + frame_bytes] for start in range(0, len(payload), frame_bytes))
+    return b"".join([*(frame(DATA, 0, stream, part) for part in parts), frame(DATA, flags, stream, last)])
+
+
 def head(buffer: bytes, offset: int) -> tuple[int, int, int, int]:
     """Return payload length, type, flags and stream ID of the frame at `offset`."""
     high, low, kind, flags, stream = _HEAD.unpack_from(buffer, offset)
