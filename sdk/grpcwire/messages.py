@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import struct
 import zlib
+from collections.abc import Iterable
 
 PREFIX_BYTES = 5
 _PREFIX = struct.Struct(">BL")
@@ -35,6 +36,12 @@ class InvalidMessage(Exception):
 def pack(message: bytes) -> bytes:
     """Frame an uncompressed message."""
     return _PREFIX.pack(0, len(message)) + message
+
+
+def pack_all(messages: Iterable[bytes]) -> bytes:
+    """Frame several uncompressed messages."""
+    prefix = _PREFIX.pack
+    return b"".join([prefix(0, len(message)) + message for message in messages])
 
 
 def only_message(data: bytes, limit: int) -> bytes | None:

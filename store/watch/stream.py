@@ -143,8 +143,10 @@ class WatchStream:
     def _wake(self, watcher: Watcher) -> None:
         if not watcher.queued:
             watcher.queued = True
+            # `take` clears the event only when the queue is empty.
+            if not self._waking:
+                self.ready.set()
             self._waking.append(watcher)
-            self.ready.set()
 
     def notify_progress(self) -> None:
         """Queue a progress notification for each watch that wants them and has had no event since the last call."""

@@ -77,7 +77,9 @@ class Watcher:
 
     def notify(self, revision: int, change: Change) -> None:
         """Queue a change of a key in the range."""
-        if not self.synced or revision < self.next_revision or not self._passes_filters(change):
+        if not self.synced or revision < self.next_revision:
+            return
+        if (self.no_puts or self.no_deletes) and not self._passes_filters(change):
             return
         event_field = change.event_field(self.with_prev_kv)
         if not self._pending:

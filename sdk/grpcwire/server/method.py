@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -79,3 +79,7 @@ class ServerMethod:
         if self._serialize is None:
             return response  # type: ignore[no-any-return]
         return self._serialize(response)
+
+    def encode_all(self, responses: Iterable[Any]) -> Iterable[bytes]:
+        """Serialize several responses."""
+        return responses if self._serialize is None else map(self._serialize, responses)

@@ -296,7 +296,7 @@ class ServerCall(CallContext):
             try:
                 async for item in result:
                     if type(item) is Batch:
-                        await self.send_all([method.encode(one) for one in item])
+                        await self.send_all(method.encode_all(item))
                     else:
                         await self.send(method.encode(item))
                     if self.ended:
@@ -375,7 +375,7 @@ class ServerCall(CallContext):
 
     async def send_all(self, responses: Iterable[bytes]) -> None:
         """Send several serialized responses together."""
-        await self._send(b"".join([messages.pack(response) for response in responses]))
+        await self._send(messages.pack_all(responses))
 
     async def _send(self, data: bytes) -> None:
         if self.ended:
@@ -478,8 +478,7 @@ class ServerCall(CallContext):
         assert self._method is not None
         if self.ended:
             raise asyncio.CancelledError
-        encode = self._method.encode
-        await self.send_all([encode(response) for response in responses])
+        await self.send_all(self._method.encode_all(responses))
 
     @override
     async def send_initial_metadata(self, initial_metadata: Any) -> None:
