@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
-from functools import cache, lru_cache
+from collections.abc import Callable
+from functools import cached_property, lru_cache
+from itertools import chain
 from operator import attrgetter
-from typing import Any, NamedTuple
+from typing import Any
 
-from google.protobuf.message import DecodeError, Message
+from google.protobuf.descriptor import MethodDescriptor
+from google.protobuf.message import DecodeError
 from google.protobuf.message_factory import GetMessageClass
 from steersman import kinds
 from steersman.kinds import Kind
@@ -42,157 +43,98 @@ _SELECTING = frozenset({"list", "watch", "deletecollection"})
 _SELECTED_BY_NODE = frozenset({"pods", "podcertificaterequests.certificates.k8s.io"})
 
 
-@dataclass(frozen=True)
-class _Rpc:
-    path: str
-    request: type[Message]
-    response: type[Message]
-    takes_stream: bool
-
-
-@cache
-def _rpcs() -> dict[tuple[str, str], _Rpc]:
-    """Return all rpcs of all kinds, by qualified plural and lower-case name."""
-    found: dict[tuple[str, str], _Rpc] = {}
-    for kind in kinds.built_in():
-        found |= {(kind.qualified_plural, verb): rpc for verb, rpc in _rpcs_of(kind)}
-    return found
-
-
-def _rpcs_of(kind: Kind) -> Iterator[tuple[str, _Rpc]]:
-    for method in kind.descriptor.methods:
-        yield (
-            method.name.lower(),
-            _Rpc(
-                f"/{kind.service}/{method.name}",
-                GetMessageClass(method.input_type),
-                GetMessageClass(method.output_type),
-                bool(method.client_streaming),
-            ),
-        )
-
-
-def _rpc(resource: str, verb: str) -> _Rpc | None:
-    """Return an rpc of any kind, also of a custom one."""
-    resource, verb = _rpc_key(resource, verb)
-    found = _rpcs().get((resource, verb))
-    if found is None:
-        kind = next((each for each in kinds.custom() if each.qualified_plural == resource), None)
-        found = dict(_rpcs_of(kind)).get(verb) if kind is not None else None
-    return found
-
-
-def takes_stream(resource: str, verb: str) -> bool:
-    """Return whether the client sends a stream of requests."""
-    rpc = _rpcs().get((resource, verb))
-    return rpc is not None and rpc.takes_stream
-
-
-def method_path(resource: str, verb: str) -> str:
-    """Return the gRPC path of an rpc."""
-    rpc = _rpc(resource, verb)
-    return rpc.path if rpc is not None else f"/{resource}/{verb}"
-
-
-def decode_response(resource: str, verb: str, data: Any) -> Any:
-    """Return a response as a message, also if the handler returned bytes; None if they cannot be decoded."""
-    rpc = _rpc(resource, verb)
-    if not isinstance(data, bytes) or rpc is None:
-        return data
-    try:
-        return rpc.response.FromString(data)
-    except DecodeError:
-        return None
-
-
-def _rpc_key(resource: str, verb: str) -> tuple[str, str]:
-    resource, _, subresource = resource.partition("/")
-    return (resource, "updatestatus" if subresource == "status" and verb == "update" else verb)
-
-
-def decode_request(resource: str, verb: str, request: Any) -> Any:
-    """Return a request as a message, also if the handler takes bytes.
-
-    Raises:
-        BadRequest: the bytes cannot be decoded.
-    """
-    known = _rpcs().get((resource, verb)) if isinstance(request, bytes) else None
-    if known is None:
-        return request
-    try:
-        return known.request.FromString(request)
-    except DecodeError as error:
-        raise errors.BadRequest("", f"the request is not a valid {known.request.DESCRIPTOR.name}") from error
-
-
-class _Scheme(NamedTuple):
-    """The part of a request's attributes that its rpc and type determine.
+class ApiMethod:
+    """An rpc of a kind.
 
     Attributes:
+        resource: qualified plural of the kind, with a subresource such as "pods/status" if the rpc has one.
+        verb: lower-case name of the rpc.
         attributes: those of a request about all objects.
-        qualified: qualified plural of the kind.
-        identity: returns the part of the request that has namespace and name.
-        fields: names of the request's fields.
     """
 
-    attributes: Attributes
-    qualified: str
-    identity: Callable[[Any], Any]
-    fields: frozenset[str]
+    def __init__(self, resource: str, verb: str) -> None:
+        self.resource, self.verb = resource, verb
+        self._qualified, _, subresource = resource.partition("/")
+        self._name = "updatestatus" if (subresource, verb) == ("status", "update") else verb
+        plural, _, group = self._qualified.partition(".")
+        rbac_verb, rpc_subresource = _RBAC_NAMES.get(verb, (verb, ""))
+        self.attributes = Attributes(rbac_verb, plural, group, subresource or rpc_subresource)
 
+    def _find(self) -> tuple[Kind, MethodDescriptor] | tuple[None, None]:
+        # Not remembered, because the definitions of custom kinds change.
+        named = (kind for kind in chain(kinds.built_in(), kinds.custom()) if kind.qualified_plural == self._qualified)
+        rpcs = ((kind, rpc) for kind in named for rpc in kind.descriptor.methods if rpc.name.lower() == self._name)
+        return next(rpcs, (None, None))
 
-def _itself(request: Any) -> Any:
-    return request
+    @cached_property
+    def takes_stream(self) -> bool:
+        """True if the client sends a stream of requests."""
+        _, rpc = self._find()
+        return rpc is not None and bool(rpc.client_streaming)
 
+    @property
+    def path(self) -> str:
+        """The gRPC path."""
+        kind, rpc = self._find()
+        return f"/{kind.service}/{rpc.name}" if kind and rpc else f"/{self.resource}/{self.verb}"
 
-def _nothing(_request: Any) -> None:
-    return None
+    def decode_request(self, request: Any) -> Any:
+        """Return a request as a message, also if the handler takes bytes.
+
+        Raises:
+            BadRequest: the bytes cannot be decoded.
+        """
+        if not isinstance(request, bytes) or (rpc := self._find()[1]) is None:
+            return request
+        try:
+            return GetMessageClass(rpc.input_type).FromString(request)
+        except DecodeError as error:
+            raise errors.BadRequest("", f"the request is not a valid {rpc.input_type.name}") from error
+
+    def decode_response(self, response: Any) -> Any:
+        """Return a response as a message, also if the handler returned bytes; None if they cannot be decoded."""
+        if not isinstance(response, bytes) or (rpc := self._find()[1]) is None:
+            return response
+        try:
+            return GetMessageClass(rpc.output_type).FromString(response)
+        except DecodeError:
+            return None
+
+    def attributes_of(self, request: Any) -> Attributes:
+        """Return the attributes of a request; for a stream, of its first message or None.
+
+        The field `start` names the object of a stream. Without it, a stream can be about any object, and needs
+        permission in the whole cluster.
+        """
+        common = self.attributes
+        if request is None:
+            return common
+        fields, identity_of = _layout(request.__class__)
+        if self.takes_stream and "start" not in fields:
+            return common
+        identity = identity_of(request)
+        namespace, name, node = getattr(identity, "namespace", ""), getattr(identity, "name", ""), ""
+        subresource = (request.subresource if "subresource" in fields else "") or common.subresource
+        if common.verb in _SELECTING and "field_selector" in fields:
+            name = name or _exact(request.field_selector, "metadata.name")
+            if self._qualified in _SELECTED_BY_NODE:
+                node = _exact(request.field_selector, "spec.nodeName")
+        if common.verb == "create" and not subresource:
+            # As in Kubernetes, where the URL of a create has no name: rules cannot restrict creates by name.
+            name = ""
+        if self._qualified == "namespaces":
+            namespace = name
+        return Attributes(common.verb, common.resource, common.group, subresource, namespace, name, node)
 
 
 @lru_cache(maxsize=4096)
-def _scheme(resource: str, verb: str, request: type[Any]) -> _Scheme:
-    qualified, _, subresource = resource.partition("/")
-    plural, _, group = qualified.partition(".")
-    rbac_verb, rpc_subresource = _RBAC_NAMES.get(verb, (verb, ""))
-    identity: Callable[[Any], Any]
-    fields = frozenset(request.DESCRIPTOR.fields_by_name) if issubclass(request, Message) else frozenset[str]()
-    if "start" in fields:
-        identity = attrgetter("start")
-    elif takes_stream(qualified, verb):
-        identity = _nothing
-    elif "object" in fields:
-        identity = attrgetter("object.metadata")
-    else:
-        identity = attrgetter("metadata") if "metadata" in fields else _itself
-    attributes = Attributes(rbac_verb, plural, group, subresource or rpc_subresource)
-    return _Scheme(attributes, qualified, identity, fields)
-
-
-def attributes_of(resource: str, verb: str, request: Any) -> Attributes:
-    """Return the attributes of a request.
-
-    Args:
-        resource: qualified plural of the kind, with a subresource such as "pods/status" if the rpc has one.
-        verb: lower-case name of the rpc.
-        request: the message; for a stream the first one, whose `start` names the object. A stream without `start` can
-            be about any object, so it needs permission in the whole cluster. None: the request is not known yet.
-    """
-    method, qualified, identity_of, fields = _scheme(resource, verb, request.__class__)
-    if request is None:
-        return method
-    identity = identity_of(request)
-    namespace, name, node = getattr(identity, "namespace", ""), getattr(identity, "name", ""), ""
-    subresource = (request.subresource if "subresource" in fields else "") or method.subresource
-    if method.verb in _SELECTING and "field_selector" in fields:
-        name = name or _exact(request.field_selector, "metadata.name")
-        if qualified in _SELECTED_BY_NODE:
-            node = _exact(request.field_selector, "spec.nodeName")
-    if method.verb == "create" and not subresource:
-        # As in Kubernetes, where the URL of a create has no name: rules cannot restrict creates by name.
-        name = ""
-    if qualified == "namespaces":
-        namespace = name
-    return Attributes(method.verb, method.resource, method.group, subresource, namespace, name, node)
+def _layout(request: Any) -> tuple[frozenset[str], Callable[[Any], Any]]:
+    """Return the fields of a request class, and a function for the part of a request that has namespace and name."""
+    fields = frozenset(request.DESCRIPTOR.fields_by_name)
+    for path in ("start", "object.metadata", "metadata"):
+        if path.partition(".")[0] in fields:
+            return fields, attrgetter(path)
+    return fields, lambda message: message
 
 
 def _exact(selector: str, field: str) -> str:

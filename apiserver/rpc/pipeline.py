@@ -7,7 +7,6 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
@@ -27,7 +26,7 @@ from apiserver.authn.user import User
 from apiserver.authz.authorizer import Authorizer
 from apiserver.flowcontrol import FlowController
 from apiserver.metrics import Metrics
-from apiserver.rpc import attributes
+from apiserver.rpc.attributes import ApiMethod
 from apiserver.rpc.errors import status_of
 from apiserver.rpc.open_streams import OpenStreams
 
@@ -84,27 +83,13 @@ class PipelineConfig:
 class _RequestScope:
     """The state of one request in the pipeline."""
 
-    __slots__ = (
-        "_annotations",
-        "_caller",
-        "_config",
-        "_context",
-        "_effective_user",
-        "_received",
-        "_release",
-        "_request",
-        "_resource",
-        "_verb",
-        "attributes",
-    )
-
-    def __init__(self, config: PipelineConfig, resource: str, verb: str, context: Context) -> None:
+    def __init__(self, config: PipelineConfig, method: ApiMethod, context: Context) -> None:
         self._config = config
-        self._resource, self._verb = resource, verb
+        self._method = method
         self._context = context
         self._caller: User | None = None
         self._effective_user: User | None = None
-        self.attributes = attributes.attributes_of(resource, verb, None)
+        self.attributes = method.attributes
         self._request: Any = None
         self._release: Callable[[], None] | None = None
         self._received = config.now() if config.audit is not None else None
@@ -117,8 +102,8 @@ class _RequestScope:
             await config.ready()
         metadata = tuple(context.invocation_metadata() or ())
         self._caller = context.caller or await config.authenticator.authenticate(context.auth_context(), metadata)
-        self._request = attributes.decode_request(self._resource, self._verb, request)
-        self.attributes = attributes.attributes_of(self._resource, self._verb, self._request)
+        self._request = self._method.decode_request(request)
+        self.attributes = self._method.attributes_of(self._request)
         user = self._effective_user = config.authenticator.impersonate(self._caller, metadata)
         reason = config.authenticator.authorizer.authorize(user, self.attributes)
         if config.audit is not None:
@@ -138,7 +123,7 @@ class _RequestScope:
         """Return the number of seats that the request costs."""
         if self.attributes.verb != "list" or self.attributes.name:
             return 1
-        count, size = self._config.size(self._resource)
+        count, size = self._config.size(self._method.resource)
         listed = min(getattr(self._request, "limit", 0) or count, count)
         size = size * listed // max(1, count)
         return min(SEATS_MAX, 1 + listed // OBJECTS_PER_SEAT + size // BYTES_PER_SEAT)
@@ -156,7 +141,7 @@ class _RequestScope:
             self._annotations.setdefault("authorization.k8s.io/decision", "forbid")
         call = AuditedCall(
             rule=rule,
-            uri=attributes.method_path(self._resource, self._verb),
+            uri=self._method.path,
             attributes=self.attributes,
             received=self._received,
             caller=self._caller,
@@ -166,10 +151,7 @@ class _RequestScope:
             request=self._request,
             annotations=self._annotations,
         )
-        if rule.level is AuditLevel.REQUEST_RESPONSE:
-            response = attributes.decode_response(self._resource, self._verb, response)
-        else:
-            response = None
+        response = self._method.decode_response(response) if rule.level is AuditLevel.REQUEST_RESPONSE else None
         audit.write(call, stage, code, message, response)
 
 
@@ -191,11 +173,11 @@ class RequestPipeline:
         """For handlers that authorize more than the request itself."""
         return self._config.authenticator.authorizer
 
-    def _authenticated(self, resource: str, verb: str, serve: Callable[[Any, Context], Any]) -> AuthenticatedHandler:
+    def _authenticated(self, method: ApiMethod, serve: Callable[[Any, Context], Any]) -> AuthenticatedHandler:
         """Make the transport authenticate callers without a certificate before it reads more of their requests."""
 
         async def authenticate(context: Context) -> str:
-            scope = _RequestScope(self._config, resource, verb, context)
+            scope = _RequestScope(self._config, method, context)
             try:
                 if not self._config.is_ready.is_set():
                     await self._config.ready()
@@ -204,20 +186,21 @@ class RequestPipeline:
                 return str(context.caller.name)
             except errors.ApiserverError as error:
                 code = _code_of(error)
-                self._calls(resource, verb, code).inc()
+                self._calls(method.resource, method.verb, code).inc()
                 scope.audit(COMPLETE, code, str(error))
-                await self._abort(error, resource, verb, context)
+                await _abort(error, method, context)
                 raise
 
         return AuthenticatedHandler(authenticate, serve)
 
     def unary(self, resource: str, verb: str, call: UnaryCall) -> Callable[[Any, Context], Awaitable[Any]]:
         """Wrap a unary handler. The seat is kept until the response has been sent, which a slow client can delay."""
+        method = ApiMethod(resource, verb)
 
         async def guarded(request: Any, context: Context) -> Any:
             started = time.perf_counter()
             code, message, response = "CANCELLED", "", None
-            scope = _RequestScope(self._config, resource, verb, context)
+            scope = _RequestScope(self._config, method, context)
             try:
                 user = await scope.admit(request)
                 context.add_done_callback(scope.release_seat)
@@ -226,7 +209,7 @@ class RequestPipeline:
                 return response
             except Exception as error:
                 code, message = _code_of(error), str(error)
-                await self._abort(error, resource, verb, context)
+                await _abort(error, method, context)
             finally:
                 took_s = time.perf_counter() - started
                 self._calls(resource, verb, code).inc()
@@ -234,7 +217,7 @@ class RequestPipeline:
                 scope.audit(COMPLETE, code, message, response)
                 self._log.debug("call", verb=verb, resource=resource, code=code, seconds=took_s)
 
-        return self._authenticated(resource, verb, guarded)
+        return self._authenticated(method, guarded)
 
     def stream(self, resource: str, verb: str, call: StreamCall) -> Callable[[Any, Context], Responses]:
         """Wrap a streaming handler. Its request is one message, or a stream whose first message names the object.
@@ -242,38 +225,38 @@ class RequestPipeline:
         Only a watch takes a seat, and only until it has sent its first responses. A stream that stays open must not
         block other requests.
         """
+        method = ApiMethod(resource, verb)
 
         async def guarded(request: Any, context: Context) -> Responses:
             code, message = "CANCELLED", ""
             self._streams(resource, verb).inc()
             responses: Any = None
             first_response: asyncio.Future[Any] | None = None
-            opened, stream = ExitStack(), None
-            scope = _RequestScope(self._config, resource, verb, context)
+            stream = None
+            scope = _RequestScope(self._config, method, context)
             try:
                 first_request = request
-                if attributes.takes_stream(resource, verb):
+                if method.takes_stream:
                     first_request, request = await _peek(request)
                 user = await scope.admit(first_request, needs_seat=verb == "watch")
-                stream = opened.enter_context(self.open_streams.opened(context, user, scope.attributes))
-                responses = call(user, request, context)
-                first_response = asyncio.ensure_future(anext(responses, None))
-                # A watch without a first response has started all the same.
-                await asyncio.wait({first_response}, timeout=WATCH_SEAT_MAX_S)
-                scope.release_seat()
-                scope.audit(STARTED, "OK", "")
-                response = await first_response
-                if response is not None:
-                    yield response
-                    async for response in responses:
+                with self.open_streams.opened(context, user, scope.attributes) as stream:
+                    responses = call(user, request, context)
+                    first_response = asyncio.ensure_future(anext(responses, None))
+                    # A watch without a first response has started all the same.
+                    await asyncio.wait({first_response}, timeout=WATCH_SEAT_MAX_S)
+                    scope.release_seat()
+                    scope.audit(STARTED, "OK", "")
+                    response = await first_response
+                    if response is not None:
                         yield response
+                        async for response in responses:
+                            yield response
                 code = "OK"
             except Exception as error:
                 code, message = _code_of(error), str(error)
-                await self._abort(error, resource, verb, context)
+                await _abort(error, method, context)
             finally:
                 scope.release_seat()
-                opened.close()
                 if stream is not None and stream.ended_by is not None:
                     code, message = _code_of(stream.ended_by), str(stream.ended_by)
                 if first_response is not None and not first_response.done():
@@ -285,19 +268,20 @@ class RequestPipeline:
                 self._calls(resource, verb, code).inc()
                 scope.audit(COMPLETE, code, message)
 
-        return self._authenticated(resource, verb, guarded)
+        return self._authenticated(method, guarded)
 
-    async def _abort(self, error: Exception, resource: str, verb: str, context: Context) -> None:
-        """End the call with the status of an error. Unexpected errors are logged, and the client gets INTERNAL."""
-        if isinstance(error, (asyncio.CancelledError, grpc.aio.AbortError)):
-            raise error
-        status = status_of(error)
-        if status is None:
-            log.exception("call failed", resource=resource, verb=verb)
-            await context.abort(grpc.StatusCode.INTERNAL, "internal error; the apiserver's log says more")
-            raise AssertionError("unreachable")
+
+async def _abort(error: Exception, method: ApiMethod, context: Context) -> None:
+    """End the call with the status of an error. Unexpected errors are logged, and the client gets INTERNAL."""
+    if isinstance(error, (asyncio.CancelledError, grpc.aio.AbortError)):
+        raise error
+    status = status_of(error)
+    if status is None:
+        log.exception("call failed", resource=method.resource, verb=method.verb)
+        await context.abort(grpc.StatusCode.INTERNAL, "internal error; the apiserver's log says more")
+    else:
         await context.abort_with_status(status)
-        raise AssertionError("unreachable")
+    raise AssertionError("unreachable")
 
 
 async def _peek(requests: AsyncIterator[Any]) -> tuple[Any, AsyncIterator[Any]]:
