@@ -18,10 +18,11 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Protocol
+from urllib.parse import urlencode
 
 from google.protobuf.any_pb2 import Any as Wrapper
 from google.protobuf.message import Message
@@ -38,6 +39,7 @@ from tests.scheduler.control_plane import ControlPlane, free_port
 
 ROUNDS = 3
 CREATES, GETS = 3400, 10_000
+WATCHES_MAX = 20
 
 
 class Server(Protocol):
@@ -208,8 +210,8 @@ def _say(what: str) -> None:
     print(f"  {what}", file=sys.stderr, flush=True)
 
 
-def _compared(figure: str, ours: float, theirs: float, unit: str) -> Figure:
-    return Figure(figure, ours, unit, peer="Kubernetes", peer_value=theirs, ratio=ours / theirs)
+def _compared(figure: str, ours: float, theirs: float, unit: str, aim: str = "") -> Figure:
+    return Figure(figure, ours, unit, aim, peer="Kubernetes", peer_value=theirs, ratio=ours / theirs)
 
 
 async def _starts(folder: Path, programs: Path) -> Figure:
@@ -265,7 +267,9 @@ def _requests(ours: Server, theirs: Server) -> list[Figure]:
         compared("pods read by name, 64 clients", rates, "read by name", "/s"),
         compared("server CPU per create", costs, "created", "ms"),
         compared("server CPU per read", costs, "read by name", "ms"),
-        _compared(f"memory (PSS) of apiserver and store after {ROUNDS * CREATES:,} pods", memory[0], memory[1], "MB"),
+        _compared(
+            f"memory (PSS) of apiserver and store after {ROUNDS * CREATES:,} pods", memory[0], memory[1], "MB", "<= 115"
+        ),
     ]
 
 
@@ -301,13 +305,12 @@ def _bound_per_second(server: Kubernetes, programs: Path) -> float:
     )
     first = last = 0.0
     bound: set[str] = set()
-    for event in _watch(server):
-        if event["object"]["spec"].get("nodeName"):
-            last = time.monotonic()
-            first = first or last
-            bound.add(event["object"]["metadata"]["name"])
-            if len(bound) == scheduler_end_to_end.PODS:
-                break
+    for pod_name in _watch_bound_pods(server):
+        last = time.monotonic()
+        first = first or last
+        bound.add(pod_name)
+        if len(bound) == scheduler_end_to_end.PODS:
+            break
     return len(bound) / (last - first)
 
 
@@ -324,14 +327,19 @@ def _kubeconfig(server: Server) -> dict[str, Any]:
     }
 
 
-def _watch(server: Server) -> Iterator[Any]:
-    """Yield the events of all pods, from those that exist."""
+def _watch_bound_pods(server: Server) -> Iterator[str]:
+    """Yield the name of each pod that is bound. kube-apiserver ends a watch that lags, so it is resumed."""
     tls = ssl.create_default_context(cafile=str(server.folder / "ca.crt"))
     tls.load_cert_chain(server.folder / "admin.pem")
-    connection = http.client.HTTPSConnection(server.address, context=tls, timeout=60)
-    try:
-        connection.request("GET", "/api/v1/namespaces/default/pods?watch=1")
-        for line in connection.getresponse():
-            yield json.loads(line)
-    finally:
-        connection.close()
+    query = {"watch": "1", "fieldSelector": scheduler_end_to_end.BOUND}
+    for _ in range(WATCHES_MAX):
+        with closing(http.client.HTTPSConnection(server.address, context=tls, timeout=60)) as connection:
+            connection.request("GET", f"/api/v1/namespaces/default/pods?{urlencode(query)}")
+            for line in connection.getresponse():
+                event = json.loads(line)
+                if event.get("type") not in ("ADDED", "MODIFIED"):
+                    raise LoadFailed(f"{server.name}: the watch of pods failed: {event}")
+                metadata = event["object"]["metadata"]
+                query["resourceVersion"] = metadata["resourceVersion"]
+                yield metadata["name"]
+    raise LoadFailed(f"{server.name}: the watch of pods ended {WATCHES_MAX} times")

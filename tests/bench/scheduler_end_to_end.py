@@ -21,6 +21,8 @@ from tests.scheduler.control_plane import ControlPlane
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 NODES, PODS, TOGETHER = 5000, 10_000, 64
+# Watch bound pods only. A client that still reads the waiting ones sees the first binding late, and reports too much.
+BOUND = "spec.nodeName!="
 
 Row = dict[str, Any]
 
@@ -74,8 +76,8 @@ async def measured() -> tuple[float, dict[str, float]]:
             )
             first = last = 0.0
             bound: set[str] = set()
-            async for event in api.pods.watch(namespace="default"):
-                if event.object is not None and event.object.spec.node_name:
+            async for event in api.pods.watch(namespace="default", field_selector=BOUND):
+                if event.object is not None:
                     last = time.monotonic()
                     first = first or last
                     bound.add(event.object.metadata.name)
