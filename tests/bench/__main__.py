@@ -12,7 +12,7 @@ from steersman.server import logs
 import tests.bench
 from tests.bench.figures import Figure, keep, table
 
-_NOT_BENCHMARKS = {"__main__", "clusters", "figures"}
+_NOT_BENCHMARKS = {"__main__", "clusters", "figures", "http2_load", "processes", "test_names"}
 
 
 def names() -> list[str]:

@@ -34,7 +34,7 @@ from tests.bench.http2_load import NUMBER
 from tests.bench.kubernetes import Steersman, load
 from tests.bench.processes import cpu_s, wait_until_idle
 from tests.bench.scheduler import template
-from tests.bench.scheduler_end_to_end import make_nodes
+from tests.bench.scheduler_end_to_end import BOUND, make_nodes
 from tests.bench.store import EVENTS, events_per_s, puts_per_s
 from tests.scheduler.control_plane import ControlPlane
 
@@ -43,7 +43,7 @@ CREATES, GETS, READ = 1_200, 6_000, 100
 BINDINGS, BINDING_ROUNDS = 1_000, 12
 PUT_ROUND_S = 0.6
 BOOKMARK_BYTES_MAX = 100
-LOADS = "creates gets bindings puts events"
+LOADS = "creates unique_creates gets bindings puts events"
 
 Done = tuple[int, float]
 """The number of requests, and the seconds that they took."""
@@ -121,15 +121,24 @@ async def _requests(base: Path, loads: set[str]) -> list[Figure]:
             await asyncio.to_thread(load, server, server.create(pod), READ)
         numbers = count()
 
-        async def creates(server: Steersman) -> Done:
-            pod.metadata.name = f"pod-{next(numbers)}-{NUMBER}"
-            return CREATES, await asyncio.to_thread(load, server, server.create(pod), CREATES)
+        async def creates(server: Steersman, *, is_unique: bool = False) -> Done:
+            new = template(namespace="default")
+            new.metadata.name = f"pod-{next(numbers)}-{NUMBER}"
+            if is_unique:
+                # As in a StatefulSet. The apiserver has seen no equal spec, and checks each in full.
+                new.spec.hostname = new.metadata.name
+            return CREATES, await asyncio.to_thread(load, server, server.create(new), CREATES)
 
         async def gets(server: Steersman) -> Done:
             return GETS, await asyncio.to_thread(load, server, server.get(f"read-{NUMBER}"), GETS, numbers=READ)
 
         figures = []
-        for name, measure in (("creates", creates), ("gets", gets)):
+        measures: dict[str, Callable[[Steersman], Awaitable[Done]]] = {
+            "creates": creates,
+            "unique_creates": partial(creates, is_unique=True),
+            "gets": gets,
+        }
+        for name, measure in measures.items():
             if name in loads:
                 sides = [
                     _Side(side, server.processes, partial(measure, server))
@@ -158,7 +167,7 @@ class _Bindings:
             *["--bind-address", f"unix:{plane.folder / 'scheduler.sock'}"],
         )
         clients = await stack.enter_async_context(Clients(plane))
-        await stack.enter_async_context(watching(clients, "default", ["spec.nodeName!="], self._count))
+        await stack.enter_async_context(watching(clients, "default", [BOUND], self._count))
         return self._scheduler
 
     def _count(self, message: bytes) -> None:
@@ -245,7 +254,7 @@ def run() -> list[Figure]:
 
 
 async def _run(base: Path, loads: set[str]) -> list[Figure]:
-    figures = await _requests(base, loads) if loads & {"creates", "gets"} else []
+    figures = await _requests(base, loads) if loads & {"creates", "unique_creates", "gets"} else []
     if "bindings" in loads:
         figures += await _scheduling(base)
     if loads & {"puts", "events"}:
