@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from typing import Any
 
 from google.protobuf.message import Message
+from steersman.manifests.codec import is_map
 
 _LINUX = "every node runs Linux"
 _FILE_OWNER = "the files belong to root"
@@ -60,6 +62,8 @@ def warnings(spec: Any) -> list[str]:
 def _walk(message: Any, path: str) -> Iterator[str]:
     name = message.DESCRIPTOR.name
     for field, value in message.ListFields():
+        if not _may_warn(field):
+            continue
         here = f"{path}.{field.json_name}" if field.name != "volume_source" else path
         if (name, field.name) in WITHOUT_EFFECT:
             yield f"{here}: {WITHOUT_EFFECT[name, field.name]}"
@@ -69,6 +73,17 @@ def _walk(message: Any, path: str) -> Iterator[str]:
             yield f"{here}: volumes of this type are not mounted"
         elif isinstance(value, Message):
             yield from _walk(value, here)
-        elif field.message_type is not None and not field.message_type.GetOptions().map_entry:
+        elif field.message_type is not None:
             for index, each in enumerate(value):
                 yield from _walk(each, f"{here}[{index}]")
+
+
+@cache
+def _may_warn(field: Any) -> bool:
+    """Return whether a field, or any field inside of it, can be without effect."""
+    owner = field.containing_type.name
+    if any(key[:2] == (owner, field.name) for key in (*WITHOUT_EFFECT, *VALUES_WITHOUT_EFFECT)):
+        return True
+    if owner == "VolumeSource" and field.name not in SUPPORTED_VOLUMES:
+        return True
+    return field.message_type is not None and not is_map(field) and any(map(_may_warn, field.message_type.fields))

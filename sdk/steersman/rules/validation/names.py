@@ -117,3 +117,8 @@ def finalizer(field: str, value: str) -> list[FieldViolation]:
     if "/" not in value and value not in _FINALIZER_PLAIN:
         return violation(field, f"{show(value)} is neither one of Kubernetes' finalizers nor PREFIX/NAME")
     return label_key(field, value)
+
+
+def is_local_path(text: str) -> bool:
+    """Return whether a path stays inside of the folder that it is joined to: it is relative, and has no ".."."""
+    return not text.startswith("/") and ".." not in text.split("/")

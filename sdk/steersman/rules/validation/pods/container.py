@@ -8,7 +8,7 @@ from typing import Any
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
-from steersman.rules.validation.names import show, violation
+from steersman.rules.validation.names import is_local_path, show, violation
 from steersman.rules.validation.networking.addresses import address
 from steersman.rules.validation.pods import resources, security
 from steersman.rules.validation.pods.environment import environment
@@ -151,8 +151,7 @@ def _mounts(field: str, container: Any, volumes: set[str]) -> list[FieldViolatio
             found += violation(f"{here}.mountPath", f"{mount.mount_path!r} is mounted twice")
         seen.add(mount.mount_path)
         for shown, path in (("subPath", mount.sub_path), ("subPathExpr", mount.sub_path_expr)):
-            parts = PurePosixPath(path)
-            if path and (parts.is_absolute() or ".." in parts.parts):
+            if path and not is_local_path(path):
                 found += violation(f"{here}.{shown}", f"{show(path)} is not a relative path without '..'")
         if mount.sub_path and mount.sub_path_expr:
             found += violation(f"{here}.subPathExpr", "not allowed where subPath is given")

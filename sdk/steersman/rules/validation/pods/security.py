@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import re
-from pathlib import PurePosixPath
 from typing import Any
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation.meta import one_of
-from steersman.rules.validation.names import show, violation
+from steersman.rules.validation.names import is_local_path, show, violation
 
 ID_MAX = 2**31 - 1
 PATH_BYTES_MAX = 4095
@@ -88,7 +87,7 @@ def _profile(field: str, profile: Any) -> list[FieldViolation]:
         found += violation(
             here, f"{show(path)} has leading or trailing white space, or more than {PATH_BYTES_MAX} bytes"
         )
-    elif PurePosixPath(path).is_absolute() or ".." in PurePosixPath(path).parts:
+    elif not is_local_path(path):
         found += violation(here, f"{show(path)} is not a relative path without '..'")
     return found
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import PurePosixPath
 from typing import Any
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names, quantities
 from steersman.rules.validation.meta import one_of, selector
-from steersman.rules.validation.names import show, violation
+from steersman.rules.validation.names import is_local_path, show, violation
 from steersman.rules.validation.pods.environment import FILE_FIELDS, amount_of_container, field_of_pod
 from steersman.rules.validation.signers import KEY_TYPES, lifetime, signer_name, user_annotations
 from steersman.rules.validation.storage import claim, volume
@@ -89,8 +88,7 @@ def _mode(field: str, message: Any, name: str) -> list[FieldViolation]:
 
 def _path(field: str, text: str) -> list[FieldViolation]:
     """Require a relative path within the volume that does not clash with the files used for atomic updates."""
-    path = PurePosixPath(text)
-    if text and not path.is_absolute() and ".." not in path.parts and not text.startswith(".."):
+    if text and is_local_path(text) and not text.startswith(".."):
         return []
     return violation(field, f"{show(text)} is not a relative path without '..'")
 
