@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cached_property, lru_cache
-from itertools import chain
 from operator import attrgetter
 from typing import Any
 
@@ -52,31 +51,32 @@ class ApiMethod:
         attributes: those of a request about all objects.
     """
 
-    def __init__(self, resource: str, verb: str) -> None:
+    def __init__(self, resource: str, verb: str, kind: Kind | None = None) -> None:
+        """Custom kinds need `kind`, because all of their versions have the same resource."""
         self.resource, self.verb = resource, verb
         self._qualified, _, subresource = resource.partition("/")
+        self._kind = kind or next((each for each in kinds.built_in() if each.qualified_plural == self._qualified), None)
         self._name = "updatestatus" if (subresource, verb) == ("status", "update") else verb
         plural, _, group = self._qualified.partition(".")
         rbac_verb, rpc_subresource = _RBAC_NAMES.get(verb, (verb, ""))
         self.attributes = Attributes(rbac_verb, plural, group, subresource or rpc_subresource)
 
-    def _find(self) -> tuple[Kind, MethodDescriptor] | tuple[None, None]:
-        # Not remembered, because the definitions of custom kinds change.
-        named = (kind for kind in chain(kinds.built_in(), kinds.custom()) if kind.qualified_plural == self._qualified)
-        rpcs = ((kind, rpc) for kind in named for rpc in kind.descriptor.methods if rpc.name.lower() == self._name)
-        return next(rpcs, (None, None))
+    @cached_property
+    def _rpc(self) -> MethodDescriptor | None:
+        methods = self._kind.descriptor.methods if self._kind is not None else ()
+        return next((rpc for rpc in methods if rpc.name.lower() == self._name), None)
 
     @cached_property
     def takes_stream(self) -> bool:
         """True if the client sends a stream of requests."""
-        _, rpc = self._find()
-        return rpc is not None and bool(rpc.client_streaming)
+        return self._rpc is not None and bool(self._rpc.client_streaming)
 
     @property
     def path(self) -> str:
         """The gRPC path."""
-        kind, rpc = self._find()
-        return f"/{kind.service}/{rpc.name}" if kind and rpc else f"/{self.resource}/{self.verb}"
+        if self._kind is None or self._rpc is None:
+            return f"/{self.resource}/{self.verb}"
+        return f"/{self._kind.service}/{self._rpc.name}"
 
     def decode_request(self, request: Any) -> Any:
         """Return a request as a message, also if the handler takes bytes.
@@ -84,19 +84,19 @@ class ApiMethod:
         Raises:
             BadRequest: the bytes cannot be decoded.
         """
-        if not isinstance(request, bytes) or (rpc := self._find()[1]) is None:
+        if not isinstance(request, bytes) or self._rpc is None:
             return request
         try:
-            return GetMessageClass(rpc.input_type).FromString(request)
+            return GetMessageClass(self._rpc.input_type).FromString(request)
         except DecodeError as error:
-            raise errors.BadRequest("", f"the request is not a valid {rpc.input_type.name}") from error
+            raise errors.BadRequest("", f"the request is not a valid {self._rpc.input_type.name}") from error
 
     def decode_response(self, response: Any) -> Any:
         """Return a response as a message, also if the handler returned bytes; None if they cannot be decoded."""
-        if not isinstance(response, bytes) or (rpc := self._find()[1]) is None:
+        if not isinstance(response, bytes) or self._rpc is None:
             return response
         try:
-            return GetMessageClass(rpc.output_type).FromString(response)
+            return GetMessageClass(self._rpc.output_type).FromString(response)
         except DecodeError:
             return None
 

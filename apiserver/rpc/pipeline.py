@@ -16,6 +16,7 @@ import grpc
 import structlog
 from grpcwire.server.method import AuthenticatedHandler
 from prometheus_client import Counter, Gauge, Histogram
+from steersman.kinds import Kind
 
 from apiserver import errors
 from apiserver.audit import annotations as audit_annotations
@@ -193,9 +194,11 @@ class RequestPipeline:
 
         return AuthenticatedHandler(authenticate, serve)
 
-    def unary(self, resource: str, verb: str, call: UnaryCall) -> Callable[[Any, Context], Awaitable[Any]]:
+    def unary(
+        self, resource: str, verb: str, call: UnaryCall, kind: Kind | None = None
+    ) -> Callable[[Any, Context], Awaitable[Any]]:
         """Wrap a unary handler. The seat is kept until the response has been sent, which a slow client can delay."""
-        method = ApiMethod(resource, verb)
+        method = ApiMethod(resource, verb, kind)
 
         async def guarded(request: Any, context: Context) -> Any:
             started = time.perf_counter()
@@ -219,13 +222,15 @@ class RequestPipeline:
 
         return self._authenticated(method, guarded)
 
-    def stream(self, resource: str, verb: str, call: StreamCall) -> Callable[[Any, Context], Responses]:
+    def stream(
+        self, resource: str, verb: str, call: StreamCall, kind: Kind | None = None
+    ) -> Callable[[Any, Context], Responses]:
         """Wrap a streaming handler. Its request is one message, or a stream whose first message names the object.
 
         Only a watch takes a seat, and only until it has sent its first responses. A stream that stays open must not
         block other requests.
         """
-        method = ApiMethod(resource, verb)
+        method = ApiMethod(resource, verb, kind)
 
         async def guarded(request: Any, context: Context) -> Responses:
             code, message = "CANCELLED", ""

@@ -77,7 +77,8 @@ class ResourceHandlers:
 
     def methods(self) -> dict[str, grpc.RpcMethodHandler[Any, Any]]:
         """Return the handlers by rpc name."""
-        write = self._registry.kind.write_request
+        kind = self._registry.kind
+        write = kind.write_request
         verbs: dict[str, tuple[Any, Any]] = {
             "Get": (GetRequest, self.get),
             "List": (ListRequest, self.read_list),
@@ -88,17 +89,17 @@ class ResourceHandlers:
             "Delete": (DeleteRequest, self.delete),
             "DeleteCollection": (DeleteCollectionRequest, self.delete_collection),
         }
-        if self._registry.kind.has_status:
+        if kind.has_status:
             verbs["UpdateStatus"] = (write, self.update_status)
         resource = self._registry.resource
         methods: dict[str, grpc.RpcMethodHandler[Any, Any]] = {}
         for name, (request, call) in verbs.items():
             rule = (f"{resource}/status", "update") if name == "UpdateStatus" else (resource, name.lower())
             methods[name] = grpc.unary_unary_rpc_method_handler(
-                self._pipeline.unary(*rule, call), request_deserializer=request.FromString
+                self._pipeline.unary(*rule, call, kind), request_deserializer=request.FromString
             )
         methods["Watch"] = grpc.unary_stream_rpc_method_handler(
-            self._pipeline.stream(resource, "watch", self.watch), request_deserializer=WatchRequest.FromString
+            self._pipeline.stream(resource, "watch", self.watch, kind), request_deserializer=WatchRequest.FromString
         )
         return methods
 

@@ -36,7 +36,7 @@ class ScaleHandlers:
         }
         return {
             name: grpc.unary_unary_rpc_method_handler(
-                self._pipeline.unary(self._registry.resource, name.lower(), call),
+                self._pipeline.unary(self._registry.resource, name.lower(), call, self._registry.kind),
                 request_deserializer=request.FromString,
             )
             for name, (request, call) in calls.items()

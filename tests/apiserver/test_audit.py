@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 import yaml
 from steersman import auth_reviews, errors
+from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.authentication.v1 import TokenReview
 from steersman.node_channels import node_channels
 from steersman.pki import Authority
@@ -24,6 +25,7 @@ from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, AuditSettings
 from apiserver.storage.memory import MemoryStorage
 from tests.apiserver.conftest import Served
+from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.apiserver.objects import config_map, namespace, pod
 from tests.apiserver.test_encryption import secret
 from tests.support.eventually import eventually
@@ -215,3 +217,24 @@ async def test_tokens_are_never_written_down(audited: tuple[Served, Path]) -> No
     event = await written(log, lambda e: e["objectRef"].get("resource") == "tokenreviews")
     assert event["level"] == "Metadata"
     assert "opens-doors" not in log.read_text()
+
+
+@pytest.mark.parametrize("name", ["v1", "v2"])
+async def test_a_call_for_a_custom_resource_is_logged_in_its_own_version(
+    audited: tuple[Served, Path], name: str
+) -> None:
+    served, log = audited
+    api = served.as_user("admin", "system:masters")
+    spec = {"type": "object", "properties": {"color": {"type": "string"}}}
+    wanted = definition(version("v1", spec=spec, storage=True), version("v2", spec=spec, storage=False))
+    await create(api, wanted)
+    client = client_of(api, await api.resource(CustomResourceDefinition).get(wanted.metadata.name), name)
+
+    await client.create(custom(client, "a", spec={"color": "red"}))
+
+    event = await written(
+        log,
+        lambda event: event.get("objectRef", {}).get("resource") == client.kind.plural and event["verb"] == "create",
+    )
+    assert event["requestURI"] == f"/{client.kind.service}/Create"
+    assert event["responseObject"]["spec"] == {"color": "red"}
