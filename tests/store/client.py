@@ -149,7 +149,9 @@ class WatchCall:
         return await self.read()
 
     async def read(self, timeout: float = CALL_TIMEOUT_S) -> pb.WatchResponse:
-        response = await asyncio.wait_for(self.call.read(), timeout)
+        # Not `wait_for`, which in Python 3.11 drops a cancellation that coincides with the response.
+        async with asyncio.timeout(timeout):
+            response = await self.call.read()
         if response is grpc.aio.EOF:
             raise StreamEnded
         return response

@@ -38,9 +38,8 @@ class WatchLog:
         while True:
             call = self.choose().watch_stream()
             try:
-                await asyncio.wait_for(
-                    call.create(b"", b"\0", start_revision=self.last + 1), timeout=self.silence_timeout_s + 2
-                )
+                async with asyncio.timeout(self.silence_timeout_s + 2):
+                    await call.create(b"", b"\0", start_revision=self.last + 1)
                 while True:
                     response = await call.read(self.silence_timeout_s)
                     assert not response.canceled, response
