@@ -33,8 +33,7 @@ def main() -> None:
     logs.configure("bench", level="error")
     for name in wanted:
         print(f"{name}: running", file=sys.stderr, flush=True)
-        measured = importlib.import_module(f"tests.bench.{name}").run()
-        figures = [one if isinstance(one, Figure) else Figure(**one) for one in measured]
+        figures: list[Figure] = importlib.import_module(f"tests.bench.{name}").run()
         path = keep(name, figures)
         print(f"\n{name}\n{table(figures)}\n({path.relative_to(path.parent.parent.parent)})\n", flush=True)
 

@@ -10,7 +10,6 @@ benchmark measures CPU time of the thread, so that other processes do not affect
 from __future__ import annotations
 
 import gc
-import json
 import random
 import resource
 import statistics
@@ -18,7 +17,6 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from steersman.core.v1 import Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, Service
@@ -29,13 +27,11 @@ from scheduler.core.scheduler import Scheduler
 from scheduler.model.pod import GROUP_LABELS, MINIMUM_LABELS
 from scheduler.model.reasons import Reasons
 from scheduler.profiles import make_scheduler
+from tests.bench.figures import Figure, table
 
-ROOT = Path(__file__).resolve().parent.parent.parent
 ZONE, HOST = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 PEER = "kube-scheduler, floor of its CI"
 LOW, HIGH = 0, 10
-
-Row = dict[str, Any]
 
 
 def node(number: int, zones: int = 0) -> Node:
@@ -367,7 +363,7 @@ def deciding(scheduler: Scheduler, pods: Iterable[Pod]) -> list[float]:
     return taken
 
 
-def measured(workload: Workload) -> list[Row]:
+def measured(workload: Workload) -> list[Figure]:
     """Run one workload and return its figures."""
     scheduler, pods = workload.make()
     gc.collect()
@@ -376,33 +372,23 @@ def measured(workload: Workload) -> list[Row]:
     gc.unfreeze()
     rate = len(taken) / sum(taken)
     ranked = sorted(taken)
-    rows: list[Row] = [
-        {
-            "figure": workload.name,
-            "value": round(rate),
-            "unit": "decisions/s",
-            "aim": workload.aim,
-            "peer": PEER if workload.floor else None,
-            "peer_value": workload.floor,
-            "ratio": round(rate / workload.floor, 1) if workload.floor else None,
-        }
+    ratio = rate / workload.floor if workload.floor else None
+    return [
+        Figure(
+            workload.name,
+            rate,
+            "decisions/s",
+            f">= {workload.aim}",
+            PEER if workload.floor else "",
+            workload.floor,
+            ratio,
+        ),
+        Figure(f"{workload.name}: p50", statistics.median(ranked) * 1e6, "us"),
+        Figure(f"{workload.name}: p99", ranked[int(len(ranked) * 0.99)] * 1e6, "us"),
     ]
-    for name, value in (("p50", statistics.median(ranked)), ("p99", ranked[int(len(ranked) * 0.99)])):
-        rows.append(
-            {
-                "figure": f"{workload.name}: {name}",
-                "value": round(value * 1e6),
-                "unit": "us",
-                "aim": None,
-                "peer": None,
-                "peer_value": None,
-                "ratio": None,
-            }
-        )
-    return rows
 
 
-def events() -> list[Row]:
+def events() -> list[Figure]:
     """Measure the cost of one event on 5,000 full nodes, and the memory of 150,000 pods."""
     scheduler = cluster(5000)
     pods = list(made_from(template(cpu="10m", memory="10Mi"), 150_000, "pod"))
@@ -423,43 +409,24 @@ def events() -> list[Row]:
         scheduler.events.node_changed(None, cordoned, 0)
         changed.append(time.thread_time() - started)
     memory_bytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
-    empty = {"peer": None, "peer_value": None, "ratio": None}
     return [
-        {"figure": "pod event", "value": round(statistics.mean(confirmed) * 1e6), "unit": "us", "aim": 100, **empty},
-        {"figure": "node event", "value": round(statistics.mean(changed) * 1e6), "unit": "us", "aim": 100, **empty},
-        {
-            "figure": "memory with 5000 nodes, 150000 pods",
-            "value": round(memory_bytes / 1e6),
-            "unit": "MB",
-            "aim": 1500,
-            **empty,
-        },
+        Figure("pod event", statistics.mean(confirmed) * 1e6, "us", "<= 100"),
+        Figure("node event", statistics.mean(changed) * 1e6, "us", "<= 100"),
+        Figure("memory with 5000 nodes, 150000 pods", memory_bytes / 1e6, "MB", "<= 1500"),
     ]
 
 
-def run(chosen: Iterable[str] = ()) -> list[Row]:
-    """Return all figures, or those of workloads with these prefixes; write all to build/bench/scheduler.json."""
+def run(chosen: Iterable[str] = ()) -> list[Figure]:
+    """Return all figures, or those of workloads with these prefixes."""
     wanted = tuple(chosen)
-    rows: list[Row] = []
+    figures: list[Figure] = []
     for workload in WORKLOADS:
         if not wanted or workload.name.startswith(wanted):
-            rows += measured(workload)
+            figures += measured(workload)
     if not wanted or "events" in wanted:
-        rows += events()
-    if not wanted:
-        folder = ROOT / "build" / "bench"
-        folder.mkdir(parents=True, exist_ok=True)
-        (folder / "scheduler.json").write_text(json.dumps(rows, indent=1))
-    return rows
-
-
-def main() -> None:
-    """Print the figures."""
-    for row in run(sys.argv[1:]):
-        ratio = f"  {row['ratio']:>6} x {row['peer_value']} ({row['peer']})" if row["ratio"] else ""
-        aim = f"aim {row['aim']}" if row["aim"] else ""
-        print(f"{row['figure']:<48} {row['value']:>9} {row['unit']:<12} {aim:<10}{ratio}")
+        figures += events()
+    return figures
 
 
 if __name__ == "__main__":
-    main()
+    print(table(run(sys.argv[1:])))

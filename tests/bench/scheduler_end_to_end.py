@@ -1,30 +1,24 @@
-"""Pods bound per second with the real apiserver and store, all as separate processes.
-
-build/venv/bin/python -m tests.bench.scheduler_end_to_end
-"""
+"""Pods bound per second with the real apiserver and store, all as separate processes."""
 
 from __future__ import annotations
 
 import asyncio
-import json
 import tempfile
 import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import Any
 
 from steersman.client import Api
 
+from tests.bench.figures import Figure
 from tests.bench.processes import cpu_s
 from tests.bench.scheduler import PEER, made_from, node, template
 from tests.scheduler.control_plane import ControlPlane
 
-ROOT = Path(__file__).resolve().parent.parent.parent
+PEER_PER_S = 680
 NODES, PODS, TOGETHER = 5000, 10_000, 64
 # Watch bound pods only. A client that still reads the waiting ones sees the first binding late, and reports too much.
 BOUND = "spec.nodeName!="
-
-Row = dict[str, Any]
 
 
 async def all_of(count: int, work: Callable[[int], Awaitable[None]]) -> None:
@@ -87,35 +81,11 @@ async def measured() -> tuple[float, dict[str, float]]:
             return PODS / (last - first), {name: 1000 * seconds / PODS for name, seconds in used.items()}
 
 
-def run() -> list[Row]:
-    """Return the figure; also written to build/bench/scheduler_end_to_end.json."""
+def run() -> list[Figure]:
+    """Measures; takes about half a minute."""
     rate, costs = asyncio.run(measured())
-    rows: list[Row] = [
-        {
-            "figure": f"pods bound through apiserver and store, {NODES} nodes, {PODS} pods",
-            "value": round(rate),
-            "unit": "pods/s",
-            "aim": 1500,
-            "peer": PEER,
-            "peer_value": 680,
-            "ratio": round(rate / 680, 1),
-        },
-        *(
-            {
-                "figure": f"processor time of the {name} for each, its start included",
-                "value": round(cost, 3),
-                "unit": "ms",
-            }
-            for name, cost in costs.items()
-        ),
+    name = f"pods bound through apiserver and store, {NODES} nodes, {PODS} pods"
+    return [
+        Figure(name, rate, "pods/s", ">= 1500", PEER, PEER_PER_S, rate / PEER_PER_S),
+        *(Figure(f"CPU time of the {each} for a pod, start included", cost, "ms") for each, cost in costs.items()),
     ]
-    folder = ROOT / "build" / "bench"
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / "scheduler_end_to_end.json").write_text(json.dumps(rows, indent=1))
-    return rows
-
-
-if __name__ == "__main__":
-    for row in run():
-        aim = f"  aim {row['aim']}" if "aim" in row else ""
-        print(f"{row['figure']:<64} {row['value']:>7} {row['unit']}{aim}")

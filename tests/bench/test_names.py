@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import importlib
+from typing import get_type_hints
+
+import pytest
 
 from tests.bench.__main__ import names
+from tests.bench.figures import Figure
 
 
-def test_every_listed_benchmark_can_be_run() -> None:
-    assert "store" in names()
-    assert [name for name in names() if not hasattr(importlib.import_module(f"tests.bench.{name}"), "run")] == []
+@pytest.mark.parametrize("name", names())
+def test_a_listed_benchmark_returns_figures(name: str) -> None:
+    run = importlib.import_module(f"tests.bench.{name}").run
+    assert get_type_hints(run)["return"] == list[Figure]
