@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -340,11 +340,12 @@ class RuntimeService:
 
     async def remove_sandbox(self, sandbox_id: str) -> None:
         """Remove a stopped sandbox with its containers. A missing sandbox is not an error."""
-        await self._forgiving(
-            "RemovePodSandbox",
-            cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox_id),
-            cri.RemovePodSandboxResponse,
-            timeout_s=_SANDBOX_TIMEOUT_S,
+        request = cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox_id)
+        await self._remove(
+            lambda: self._forgiving(
+                "RemovePodSandbox", request, cri.RemovePodSandboxResponse, timeout_s=_SANDBOX_TIMEOUT_S
+            ),
+            cri.ContainerFilter(pod_sandbox_id=sandbox_id),
         )
         self._addresses.pop(sandbox_id, None)
 
@@ -384,12 +385,28 @@ class RuntimeService:
         """Remove a container; `unstarted`: it was never started. A missing container is not an error."""
         if unstarted:
             await tasks.delete_unstarted_task(self._channel, container_id)
-        await self._forgiving(
-            "RemoveContainer",
-            cri.RemoveContainerRequest(container_id=container_id),
-            cri.RemoveContainerResponse,
+        request = cri.RemoveContainerRequest(container_id=container_id)
+        await self._remove(
+            lambda: self._forgiving("RemoveContainer", request, cri.RemoveContainerResponse),
+            cri.ContainerFilter(id=container_id),
         )
         self._dead.pop(container_id, None)
+
+    async def _remove(self, remove: Callable[[], Awaitable[None]], containers: cri.ContainerFilter) -> None:
+        """Run a removal. If a failed start has left a task that prevents it, delete the task and retry."""
+        try:
+            await remove()
+        except RuntimeFailedError as error:
+            if error.code != "FAILED_PRECONDITION":
+                raise
+            listed = await self._channel.call(
+                "RuntimeService/ListContainers",
+                cri.ListContainersRequest(filter=containers),
+                cri.ListContainersResponse,
+            )
+            for container in listed.containers:
+                await tasks.delete_unstarted_task(self._channel, container.id)
+            await remove()
 
     async def update_resources(self, container_id: str, allotted: cri.LinuxContainerResources) -> None:
         """Change the limits of a running container."""

@@ -13,6 +13,7 @@ import pytest
 from steersman.core.v1 import Node
 
 from host.runtime import images
+from nodeagent.errors import RuntimeFailedError
 from nodeagent.node.cgroups import Cgroups
 from nodeagent.node.shutdown import announce
 from nodeagent.pod.resources import BURSTABLE, CgroupLimits
@@ -240,6 +241,37 @@ async def test_a_pod_whose_agent_was_killed_during_the_start_of_a_container_can_
     await cluster.start()
     await cluster.until(lambda: cluster.containers() == [], 20)
     await cluster.gone("half")
+
+
+@pytest.mark.parametrize("removed", ["container", "sandbox"])
+async def test_a_task_that_a_failed_start_has_left_does_not_prevent_a_removal(cluster: Cluster, removed: str) -> None:
+    runtime = cluster.agent.runtime
+    start = runtime.start_container
+    failed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+
+    async def fail_with_task(container_id: str) -> None:
+        await create_task(cluster.machine, container_id)
+        with pytest.raises(RuntimeFailedError):
+            await start(container_id)
+        failed.set_result(container_id)
+        await asyncio.Event().wait()
+
+    runtime.start_container = fail_with_task
+    await cluster.apply(sleeper("failed"))
+    container_id = await asyncio.wait_for(failed, 20)
+    assert container_id in cluster.machine.ctr("tasks", "ls")
+
+    if removed == "container":
+        await runtime.remove_container(container_id)
+    else:
+        sandbox_id = json.loads(cluster.machine.ctr("containers", "info", "--spec", container_id))["annotations"][
+            "io.kubernetes.cri.sandbox-id"
+        ]
+        await runtime.stop_sandbox(sandbox_id)
+        await runtime.remove_sandbox(sandbox_id)
+
+    assert container_id not in cluster.machine.ctr("tasks", "ls")
+    await cluster.kill()
 
 
 async def test_pods_end_before_the_machine_shuts_down_the_critical_ones_last(cluster: Cluster, tmp_path: Path) -> None:
