@@ -381,10 +381,8 @@ class RuntimeService:
             timeout_s=grace_s + _STOP_MARGIN_S,
         )
 
-    async def remove_container(self, container_id: str, *, unstarted: bool = False) -> None:
-        """Remove a container; `unstarted`: it was never started. A missing container is not an error."""
-        if unstarted:
-            await tasks.delete_unstarted_task(self._channel, container_id)
+    async def remove_container(self, container_id: str) -> None:
+        """Remove a container. A missing container is not an error."""
         request = cri.RemoveContainerRequest(container_id=container_id)
         await self._remove(
             lambda: self._forgiving("RemoveContainer", request, cri.RemoveContainerResponse),
@@ -393,7 +391,7 @@ class RuntimeService:
         self._dead.pop(container_id, None)
 
     async def _remove(self, remove: Callable[[], Awaitable[None]], containers: cri.ContainerFilter) -> None:
-        """Run a removal. If a failed start has left a task that prevents it, delete the task and retry."""
+        """Run a removal. If a failed or interrupted start has left a task that prevents it, delete it and retry."""
         try:
             await remove()
         except RuntimeFailedError as error:

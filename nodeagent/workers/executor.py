@@ -32,7 +32,7 @@ from nodeagent.pod.config.sandbox_config import SandboxInputs
 from nodeagent.pod.config.volume_files import VolumeSources
 from nodeagent.pod.plan import StopContainer
 from nodeagent.pod.resources import CgroupLimits
-from nodeagent.pod.state import ContainerPhase, PodRuntime, SandboxRecord
+from nodeagent.pod.state import PodRuntime, SandboxRecord
 from nodeagent.volumes.image_volumes import ImageVolumes
 from nodeagent.volumes.manager import VolumeManager
 from nodeagent.volumes.object_cache import ObjectCache
@@ -429,8 +429,7 @@ class Executor:
             RuntimeFailedError: the runtime failed.
         """
         record = next((each for each in runtime.containers if each.id == container_id), None)
-        unstarted = record is not None and record.life is ContainerPhase.CREATED
-        await self._runtime.remove_container(container_id, unstarted=unstarted)
+        await self._runtime.remove_container(container_id)
         if record is None:
             return
         newest = self._folders.log(identity.namespace, identity.name, identity.uid, record.name, record.attempt)

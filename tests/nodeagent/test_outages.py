@@ -264,9 +264,8 @@ async def test_a_task_that_a_failed_start_has_left_does_not_prevent_a_removal(cl
     if removed == "container":
         await runtime.remove_container(container_id)
     else:
-        sandbox_id = json.loads(cluster.machine.ctr("containers", "info", "--spec", container_id))["annotations"][
-            "io.kubernetes.cri.sandbox-id"
-        ]
+        spec = json.loads(cluster.machine.ctr("containers", "info", "--spec", container_id))
+        sandbox_id = spec["annotations"]["io.kubernetes.cri.sandbox-id"]
         await runtime.stop_sandbox(sandbox_id)
         await runtime.remove_sandbox(sandbox_id)
 
