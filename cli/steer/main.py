@@ -75,6 +75,7 @@ OTHERS: dict[str, str] = {
     "addons": "List, enable and disable addons: ingress, metrics, dashboard",
     "backup": "Save a local cluster to a file",
     "certificates": "List and renew the certificates of a local cluster",
+    "doctor": "Check this machine and the cluster, and name remedies",
     "down": "Delete a local cluster",
     "image": "Load local images into the nodes of a local cluster",
     "init": "Make this computer the first machine of a cluster",
