@@ -7,6 +7,7 @@ It reads mirrors and TLS settings of registries (`certs.d`) at every pull, and t
 
 from __future__ import annotations
 
+import os
 import shutil
 import tempfile
 import time
@@ -24,6 +25,11 @@ from host.runtime.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, 
 from host.subprocesses import CommandFailed, run
 
 CNI_BINARIES = Path("/usr/lib/cni")
+"""Where Debian has the CNI plugins. `cni_directory` finds those of this machine."""
+CNI_DIRECTORIES = (CNI_BINARIES, Path("/opt/cni/bin"), Path("/usr/libexec/cni"))
+CNI_PLUGINS = ("bridge", "host-local", "loopback", "portmap")
+# Searched after PATH, which sudo and systemd shorten.
+SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 LOAD_TIMEOUT_S = 600.0
 RETRY_S = 0.05
 
@@ -69,6 +75,18 @@ _RUNTIME = """\
 """
 
 CAP_SYS_RESOURCE = 24
+
+
+def program() -> str:
+    """Return the path of containerd; Debian's if it is not installed."""
+    found = shutil.which("containerd") or shutil.which("containerd", path=SYSTEM_PATH)
+    return str(Path(found).absolute()) if found else "/usr/bin/containerd"
+
+
+def cni_directory(candidates: Sequence[Path] = CNI_DIRECTORIES) -> Path:
+    """Return the first directory that has all CNI plugins that pods need; the first candidate if none has."""
+    complete = (each for each in candidates if all(os.access(each / name, os.X_OK) for name in CNI_PLUGINS))
+    return next(complete, candidates[0])
 
 
 def may_lower_oom_score() -> bool:
@@ -126,7 +144,7 @@ def configuration(
         socket=node.containerd_socket,
         pause=images.PAUSE,
         restrict="false" if lower_oom_score else "true",
-        cni=CNI_BINARIES,
+        cni=cni_directory(),
     )
     return text + credentials_toml(registries or Registries())
 
