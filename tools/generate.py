@@ -15,6 +15,8 @@ import importlib
 import json
 import shutil
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -284,18 +286,26 @@ def _paragraphs(comment: str) -> str:
     return "\n".join(" ".join(part.split()) for part in comment.split("\n\n") if part.strip())
 
 
-def main() -> None:
-    """Generate outdated files."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--force", action="store_true", help="generate even when nothing changed")
-    arguments = parser.parse_args()
+@contextmanager
+def exclusive() -> Iterator[None]:
+    """Wait for other runs in this tree: uv builds both distributions of one checkout at the same time."""
+    with Path(__file__).open("rb") as file:
+        # Windows has no flock, and no use for the second distribution.
+        if sys.platform != "win32":
+            import fcntl
 
+            fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def generate(*, force: bool) -> None:
+    """Generate all files, unless they are current."""
     sources = sorted(PROTO.rglob("*.proto"))
     stamp = fingerprint(sources)
     folders = output_folders(sources)
     complete = all((folder / "__init__.py").exists() for folder in folders)
     complete = complete and DESCRIPTORS.exists() and (SDK / "steersman" / "_docs.json").exists()
-    if not arguments.force and complete and STAMP.exists() and STAMP.read_text() == stamp:
+    if not force and complete and STAMP.exists() and STAMP.read_text() == stamp:
         return
     # Overwrite files without removing them first, because tests may be running.
     compile_protos(sources)
@@ -310,6 +320,15 @@ def main() -> None:
     STAMP.parent.mkdir(exist_ok=True)
     STAMP.write_text(stamp)
     print(f"generated {len(sources)} protobuf files into sdk/")
+
+
+def main() -> None:
+    """Generate outdated files."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--force", action="store_true", help="generate even when nothing changed")
+    arguments = parser.parse_args()
+    with exclusive():
+        generate(force=arguments.force)
 
 
 if __name__ == "__main__":
