@@ -1,0 +1,132 @@
+#!/bin/sh
+# Installs Steersman on this machine, or upgrades it: system packages, /opt/steersman and /usr/local/bin/steer.
+#
+#   ./install.sh           for steer init and steer join
+#   ./install.sh --labs    also the programs that steer up needs
+#
+# It downloads with apt and pip only, so it works offline with a local apt source, PIP_NO_INDEX=1 and PIP_FIND_LINKS:
+#   apt   those of MACHINE_PACKAGES in packaging/system_packages.sh whose programs are missing, and python3-venv
+#   pip   packaging/install.lock, which has the tools for building too. Its hashes are checked, so get the files with
+#         pip download --no-deps --python-version 3.13 -r packaging/install.lock
+#
+# The new installation is made beside the old one and takes its place at the end, so a failure leaves the old one working.
+# PYTHON=PROGRAM takes another Python than /usr/bin/python3.
+set -eu
+umask 022
+cd "$(dirname "$0")"
+. packaging/system_packages.sh
+
+TARGET=/opt/steersman
+NEXT=$TARGET.next
+# Control planes that run as pods have the replaced directory mounted until `steer restart`.
+PREVIOUS=$TARGET.previous
+COMMAND=/usr/local/bin/steer
+LOCK=packaging/install.lock
+SOURCES="LICENSE README.md pyproject.toml packaging proto tools examples sdk cli \
+store apiserver scheduler controllers nodeagent netproxy addons host lab"
+PYTHON=${PYTHON:-/usr/bin/python3}
+
+fail() {
+    say "error: $*"
+    exit 1
+}
+
+step() {
+    text=$1
+    shift
+    began=$(date +%s)
+    if ! "$@" >"$work/log" 2>&1 9<&-; then
+        tail -n 30 "$work/log" >&2
+        fail "$text failed; $TARGET is unchanged. Remove the cause above, and run $0 again"
+    fi
+    say "✓ $text  $(($(date +%s) - began)) s"
+}
+
+pip() { $NEXT/bin/python -I -m pip --disable-pip-version-check --no-input -q "$@"; }
+
+install_dependencies() {
+    # PySyncObj has no wheel. An isolated build would download a setuptools that is not locked.
+    sed -n '/^setuptools==/,/^ *#/p' $LOCK >"$work/setuptools.lock" &&
+        "$PYTHON" -I -m venv $NEXT &&
+        pip install --no-compile --no-deps --require-hashes -r "$work/setuptools.lock" &&
+        pip install --no-compile --no-deps --require-hashes --use-pep517 --no-build-isolation -r $LOCK &&
+        printf '%s\n' "$dependencies" >$NEXT/dependencies.stamp
+}
+
+# Builds in a copy: the sources may be read-only, or belong to a user who does not want root's files in them.
+install_steersman() {
+    mkdir "$work/source" && cp -RL $SOURCES "$work/source" || return 1
+    for project in . packaging/server; do
+        (cd "$work/source/$project" && $NEXT/bin/python -I -m hatchling build -t wheel -d "$work/wheels") || return 1
+    done
+    pip install --no-compile --no-deps --no-index --force-reinstall "$work"/wheels/*.whl
+}
+
+# Services may not be allowed to write bytecode, and would compile at every start. They import none of the excluded files.
+compile_bytecode() {
+    $NEXT/bin/python -I -m compileall -q -j 0 \
+        -x '/site-packages/(pip|setuptools|hatchling|pygments/lexers|numpy/(f2py|distutils))/|/tests/' $NEXT/lib
+}
+
+switch() {
+    grep -rlIF $NEXT $NEXT/bin $NEXT/pyvenv.cfg | xargs sed -i "s|$NEXT|$TARGET|g"
+    # After a power cut the new name must not lead to empty files.
+    sync -f $NEXT
+    trap '' INT TERM HUP
+    rm -rf $PREVIOUS
+    [ ! -e $TARGET ] || mv -T $TARGET $PREVIOUS
+    mv -T $NEXT $TARGET
+    mkdir -p "${COMMAND%/*}"
+    ln -sfT $TARGET/bin/steer $COMMAND
+}
+
+wanted=$MACHINE_PACKAGES
+for option in "$@"; do
+    case $option in
+    --labs) wanted="$wanted $LAB_PACKAGES" ;;
+    -h | --help)
+        sed -n '2,/^set /s/^# \{0,1\}//p' "${0##*/}"
+        exit 0
+        ;;
+    *) fail "unknown option '$option'; see $0 --help" ;;
+    esac
+done
+[ "$(uname -s)" = Linux ] || fail "the services need Linux; docs/client-install.md installs steer as a client"
+[ "$(id -u)" = 0 ] || fail "installing in $TARGET needs root; try sudo $0"
+if has_programs "$PYTHON"; then
+    "$PYTHON" -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
+        fail "$PYTHON is older than Python 3.11; PYTHON=PROGRAM $0 takes another"
+elif [ "$PYTHON" != /usr/bin/python3 ]; then
+    fail "PYTHON=$PYTHON is not a program"
+fi
+
+mkdir -p "${TARGET%/*}"
+exec 9<"${TARGET%/*}"
+flock -n 9 || fail "another install.sh is running; wait until it has ended"
+work=$(mktemp -d)
+trap 'rm -rf "$work" $NEXT' EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM HUP
+rm -rf $NEXT
+
+packages $wanted python3-venv
+
+[ -e $TARGET ] && is_upgrade=yes || is_upgrade=
+dependencies=$(sha256sum <$LOCK && "$PYTHON" -c 'import sys; print(sys.version_info[:2], sys.base_prefix)')
+if [ "$(cat $TARGET/dependencies.stamp 2>/dev/null)" = "$dependencies" ]; then
+    # Hard links are safe: pip, compileall and sed replace files, and never write into them.
+    step "Python packages of the present installation" cp -al $TARGET/. $NEXT
+else
+    step "$(grep -c '^[a-z].*==' $LOCK) Python packages" install_dependencies
+fi
+step "Steersman" install_steersman
+step "bytecode" compile_bytecode
+step "trial of steer" $NEXT/bin/steer init --help
+switch
+
+say "Steersman is installed in $TARGET, and its command is $COMMAND."
+if [ -n "$is_upgrade" ]; then
+    say "If this machine is in a cluster, run steer restart now. After that, $PREVIOUS can be deleted."
+else
+    say "Next: steer init on the first machine of a cluster, steer join on the others."
+fi
