@@ -3,6 +3,11 @@
 Clocks of different machines are not compared: a leader has failed when its Lease has not changed for the Lease's
 duration on this machine's clock. A leader that cannot renew its Lease steps down before the Lease expires for the
 others.
+
+A candidate that is likely the only one (`is_likely_alone`) takes the Lease for minutes, and marks it. A slow machine
+then keeps its leadership through stalls. Any other candidate removes the mark, upon which the leader returns to the
+usual durations. Until it has, the other candidate respects the long duration in the Lease, so there are never two
+leaders.
 """
 
 from __future__ import annotations
@@ -10,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 from steersman import errors
@@ -19,6 +25,10 @@ from steersman.log import get_logger
 from steersman.resource import ResourceClient
 
 log = get_logger(__name__)
+
+# Annotation of a Lease whose holder knows of no other candidate. Its value is the holder's identity.
+UNCONTESTED = "steersman.io/uncontested"
+UNCONTESTED_DURATION_S, UNCONTESTED_RETRY_S = 180.0, 5.0
 
 
 @dataclass(frozen=True)
@@ -31,6 +41,8 @@ class LeaderElection:
         lease_duration_s: time after the last renewal until other candidates take over.
         renew_deadline_s: time after the last renewal until the leader steps down; less than `lease_duration_s`.
         retry_period_s: time between attempts; less than `renew_deadline_s`.
+        is_likely_alone: hold a long Lease until another candidate appears. Only one process at a time may have this
+            set: it takes such a Lease for that of its ended predecessor, and waits only `lease_duration_s` for it.
 
     Raises:
         ValueError: the namespace is empty, or the durations allow two leaders at once or long periods without one.
@@ -40,6 +52,7 @@ class LeaderElection:
     lease_duration_s: float = 15.0
     renew_deadline_s: float = 10.0
     retry_period_s: float = 2.0
+    is_likely_alone: bool = False
 
     def __post_init__(self) -> None:
         if not self.lease_namespace:
@@ -81,10 +94,16 @@ class LeaderElector:
         self._on_change = on_change
         self._renewed: float | None = None
         self._seen: tuple[str, float] = ("", 0.0)
+        self._is_uncontested = False
 
     def leads(self) -> bool:
         """Return whether this process holds an unexpired Lease."""
-        return self._renewed is not None and self._clock.monotonic() - self._renewed < self._election.renew_deadline_s
+        share = self._election.renew_deadline_s / self._election.lease_duration_s
+        deadline_s = share * self._duration_s(True) if self._is_uncontested else self._election.renew_deadline_s
+        return self._renewed is not None and self._clock.monotonic() - self._renewed < deadline_s
+
+    def _duration_s(self, is_uncontested: bool) -> float:
+        return max(self._election.lease_duration_s, UNCONTESTED_DURATION_S if is_uncontested else 0.0)
 
     async def run(self) -> None:
         """Acquire and renew the Lease until cancelled."""
@@ -105,7 +124,8 @@ class LeaderElector:
                     self._on_change()
             elif led and not self.leads():
                 log.warning("lost leadership", lease=self._name, identity=self._identity)
-            await self._clock.sleep(self._election.retry_period_s)
+            least_s = UNCONTESTED_RETRY_S if held and self._is_uncontested else 0.0
+            await self._clock.sleep(max(self._election.retry_period_s, least_s))
 
     async def _try(self) -> bool:
         """Try to acquire or renew the Lease; return whether this process holds it."""
@@ -113,29 +133,44 @@ class LeaderElector:
             lease = await self._leases.get(self._name, namespace=self._namespace)
         except errors.NotFound:
             fresh = Lease(metadata={"name": self._name, "namespace": self._namespace})
-            self._claim(fresh, new_holder=True)
+            # Another candidate may create it first.
+            self._is_uncontested = False
+            self._claim(fresh, new_holder=True, is_uncontested=self._election.is_likely_alone)
             try:
                 await self._leases.create(fresh)
             except errors.AlreadyExists:
                 return False
+            self._is_uncontested = self._election.is_likely_alone
             return True
         holder = lease.spec.holder_identity
-        now = self._clock.monotonic()
-        if holder and holder != self._identity:
-            if self._seen[0] != lease.metadata.resource_version:
-                self._seen = (lease.metadata.resource_version, now)
-            duration_s = lease.spec.lease_duration_seconds or self._election.lease_duration_s
-            if now - self._seen[1] < duration_s:
-                self._renewed = None
-                return False
-        self._claim(lease, new_holder=holder != self._identity)
+        is_marked = bool(holder) and lease.metadata.annotations.get(UNCONTESTED) == holder
+        is_uncontested = self._election.is_likely_alone and (is_marked or not holder)
+        if holder and holder != self._identity and not self._has_expired(lease, is_of_predecessor=is_uncontested):
+            self._renewed = None
+            if is_marked and not self._election.is_likely_alone:
+                del lease.metadata.annotations[UNCONTESTED]
+                with suppress(errors.Conflict):
+                    await self._leases.update(lease)
+            return False
+        # Rely on the shorter duration before the write, which may be applied without a response.
+        self._is_uncontested &= is_uncontested and holder == self._identity
+        self._claim(lease, new_holder=holder != self._identity, is_uncontested=is_uncontested)
         try:
             await self._leases.update(lease)
         except errors.Conflict:
             return False
+        self._is_uncontested = is_uncontested
         return True
 
-    def _claim(self, lease: Lease, *, new_holder: bool) -> None:
+    def _has_expired(self, lease: Lease, *, is_of_predecessor: bool) -> bool:
+        """Return whether the Lease of another process has not changed for its duration."""
+        now = self._clock.monotonic()
+        if self._seen[0] != lease.metadata.resource_version:
+            self._seen = (lease.metadata.resource_version, now)
+        written_s = 0 if is_of_predecessor else lease.spec.lease_duration_seconds
+        return now - self._seen[1] >= (written_s or self._election.lease_duration_s)
+
+    def _claim(self, lease: Lease, *, new_holder: bool, is_uncontested: bool) -> None:
         now = to_timestamp(self._clock.now())
         if new_holder:
             lease.spec.acquire_time.CopyFrom(now)
@@ -143,17 +178,22 @@ class LeaderElector:
                 lease.spec.lease_transitions += 1
         lease.spec.holder_identity = self._identity
         # At least the duration that this process relies on.
-        lease.spec.lease_duration_seconds = math.ceil(self._election.lease_duration_s)
+        lease.spec.lease_duration_seconds = math.ceil(self._duration_s(is_uncontested))
+        if is_uncontested:
+            lease.metadata.annotations[UNCONTESTED] = self._identity
+        else:
+            lease.metadata.annotations.pop(UNCONTESTED, None)
         lease.spec.renew_time.CopyFrom(now)
 
     async def resign(self) -> None:
         """Release the Lease, so that the next leader does not wait for its expiry. Call it after all work has stopped.
 
-        Waits for the apiserver no longer than the Lease's remaining duration.
+        Waits for the apiserver no longer than the Lease's remaining duration, and `lease_duration_s` at most.
         """
         if self._renewed is None or not self.leads():
             return
-        left_s = self._renewed + self._election.lease_duration_s - self._clock.monotonic()
+        now = self._clock.monotonic()
+        left_s = (now if self._is_uncontested else self._renewed) + self._election.lease_duration_s - now
         self._renewed = None
         try:
             async with asyncio.timeout(left_s):

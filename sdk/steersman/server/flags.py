@@ -98,6 +98,21 @@ def add_apiserver_flags(target: argparse.ArgumentParser) -> None:
     )
 
 
+def add_heartbeat_flag(group: argparse._ArgumentGroup) -> None:
+    """Add the flag that apiservers, controllers and node agents of a cluster must agree on."""
+    from steersman.rules.heartbeats import INTERVAL_MAX_S, INTERVAL_S
+
+    group.add_argument(
+        "--node-heartbeat-interval",
+        type=int,
+        choices=range(1, INTERVAL_MAX_S + 1),
+        default=INTERVAL_S,
+        metavar="SECONDS",
+        help="interval of the nodes' heartbeats, with which their timeouts and the fence grow; the same for all "
+        "apiservers, controllers and node agents",
+    )
+
+
 def add_election_flags(target: argparse.ArgumentParser) -> None:
     """Add the flags of a service of which one replica works at a time."""
     from steersman.controller.leader_election import LeaderElection
@@ -108,6 +123,11 @@ def add_election_flags(target: argparse.ArgumentParser) -> None:
         action=argparse.BooleanOptionalAction,
         default=False,
         help="work only while holding the service's Lease in kube-system; for several replicas",
+    )
+    group.add_argument(
+        "--leader-elect-likely-alone",
+        action="store_true",
+        help="hold the Lease for minutes until another replica appears; for one replica at most",
     )
     for name, default, text in (
         (
@@ -141,6 +161,7 @@ def election(arguments: argparse.Namespace) -> LeaderElection | None:
             arguments.leader_elect_lease_duration,
             arguments.leader_elect_renew_deadline,
             arguments.leader_elect_retry_period,
+            arguments.leader_elect_likely_alone,
         )
     except ValueError:
         text = "lease duration, renew deadline and retry period must each be longer than the next"
