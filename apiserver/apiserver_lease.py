@@ -45,7 +45,16 @@ FAILED_S = 30.0
 class ApiserverLease:
     """Renews the lease of this apiserver."""
 
-    def __init__(self, leases: Registry, slices: Registry, clock: Clock, *, identity: str, address: str) -> None:
+    def __init__(
+        self,
+        leases: Registry,
+        slices: Registry,
+        clock: Clock,
+        *,
+        identity: str,
+        address: str,
+        interval_s: int = heartbeats.INTERVAL_S,
+    ) -> None:
         """Prepare the lease; `run` writes it.
 
         Args:
@@ -54,12 +63,16 @@ class ApiserverLease:
             clock: the clock.
             identity: distinguishes this process from all other apiservers.
             address: address of this apiserver in the Service `kubernetes`; empty if it has none.
+            interval_s: interval of the nodes' heartbeats.
         """
         self._leases = leases
         self._slices = slices
         self._clock = clock
         self._name = f"apiserver-{identity}"
         self._address = address
+        self._renew_s = heartbeats.scaled(heartbeats.RENEW_S, interval_s)
+        self._expire_s = heartbeats.scaled(heartbeats.EXPIRE_S, interval_s)
+        self._failed_s = heartbeats.scaled(FAILED_S, interval_s)
         self._connected: Counter[str] = Counter()
         self._lost: dict[str, float] = {}
         self._changed = asyncio.Event()
@@ -101,7 +114,7 @@ class ApiserverLease:
                 await self._clock.sleep(RETRY_S)
                 continue
             with suppress(TimeoutError):
-                async with asyncio.timeout(heartbeats.RENEW_S):
+                async with asyncio.timeout(self._renew_s):
                     await self._changed.wait()
                     since_s = self._clock.monotonic() - self._renewed_at_s
                     await self._clock.sleep(max(BATCH_S, PAUSE_S - since_s))
@@ -112,7 +125,7 @@ class ApiserverLease:
         An apiserver that lost the store must not confirm heartbeats: the other apiservers take it for failed, and its
         nodes for lost.
         """
-        return self._clock.monotonic() - self._renewed_at_s < heartbeats.EXPIRE_S
+        return self._clock.monotonic() - self._renewed_at_s < self._expire_s
 
     async def _write(self) -> None:
         now_s = self._clock.monotonic()
@@ -132,7 +145,7 @@ class ApiserverLease:
             lease.metadata.name, lease.metadata.namespace = self._name, heartbeats.NAMESPACE
             lease.metadata.labels[heartbeats.IDENTITY_LABEL] = heartbeats.IDENTITY
             lease.spec.holder_identity = self._address or self._name
-            lease.spec.lease_duration_seconds = int(heartbeats.EXPIRE_S)
+            lease.spec.lease_duration_seconds = int(self._expire_s)
             await self._leases.create(_USER, await renew(lease), _OPTIONS)
         self._renewed_at_s = now_s
 
@@ -159,7 +172,7 @@ class ApiserverLease:
             name: (revision, seen_s) if (revision := entries[name].revision) == before else (revision, now_s)
             for name, (before, seen_s) in known.items()
         }
-        failed = [name for name, (_, seen_s) in self._others.items() if now_s - seen_s > FAILED_S]
+        failed = [name for name, (_, seen_s) in self._others.items() if now_s - seen_s > self._failed_s]
         if not failed:
             return
         addresses = {name: Lease.FromString(entry.data).spec.holder_identity for name, entry in entries.items()}

@@ -135,7 +135,7 @@ class Apiserver:
         pipeline = self._pipeline(Authenticator(authorizer, tokens), deps)
         self._open_streams = pipeline.open_streams
         self._custom = CustomResources(self.registries, deps, pipeline, webhooks, self._custom_kind_changed)
-        self._lease = _lease(self.registries, clock, deps.new_uid, settings.advertise_address)
+        self._lease = _lease(self.registries, clock, deps.new_uid, settings)
         self._server = GrpcServer(
             [
                 *_handlers(self.registries, pipeline, accounts, tokens, clock, node_channel, self._lease),
@@ -351,11 +351,20 @@ def _registry_deps(storage: Storage, settings: ApiserverSettings, clock: Clock, 
     )
 
 
-def _lease(registries: Mapping[str, Registry], clock: Clock, new_id: Callable[[], str], address: str) -> ApiserverLease:
+def _lease(
+    registries: Mapping[str, Registry], clock: Clock, new_id: Callable[[], str], settings: ApiserverSettings
+) -> ApiserverLease:
     leases, slices = (
         registries[f"steersman.{name}"] for name in ("coordination.v1.Leases", "discovery.v1.EndpointSlices")
     )
-    return ApiserverLease(leases, slices, clock, identity=new_id()[:8], address=address)
+    return ApiserverLease(
+        leases,
+        slices,
+        clock,
+        identity=new_id()[:8],
+        address=settings.advertise_address,
+        interval_s=settings.heartbeat_interval_s,
+    )
 
 
 def _handlers(

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from steersman.rules.heartbeats import INTERVAL_S
 from steersman.rules.ip_families import family_of
 
 if TYPE_CHECKING:
@@ -88,6 +89,7 @@ class ApiserverSettings:
         audit: the audit log; None: none is written.
         metrics_url: address of a database of metrics that speaks PromQL; empty: none.
         seats: maximum number of concurrent requests, without those of administrators.
+        heartbeat_interval_s: interval of the nodes' heartbeats.
     """
 
     addresses: Sequence[str]
@@ -104,3 +106,4 @@ class ApiserverSettings:
     audit: AuditSettings | None = None
     metrics_url: str = ""
     seats: int = 400
+    heartbeat_interval_s: int = INTERVAL_S

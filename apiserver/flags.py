@@ -111,6 +111,7 @@ def _add_cluster(made: ArgumentParser) -> None:
         metavar="S",
         help="how long pods stay on a node after it was found unreachable, unless they have their own toleration",
     )
+    flags.add_heartbeat_flag(group)
     group.add_argument(
         "--metrics-url",
         default="http://127.0.0.1:8428",
@@ -208,6 +209,7 @@ def settings_of(arguments: Namespace) -> ApiserverSettings:
         encryption=arguments.encryption_provider_config,
         audit=_audit(arguments),
         seats=arguments.max_requests_inflight,
+        heartbeat_interval_s=arguments.node_heartbeat_interval,
         tokens=TokenSettings(
             issuer=arguments.service_account_issuer,
             signing_key=arguments.service_account_signing_key_file,

@@ -102,6 +102,7 @@ def _add_node_flags(group: argparse._ArgumentGroup) -> None:
         metavar="S",
         help="seconds after the loss of its heartbeat stream after which a node is unreachable",
     )
+    flags.add_heartbeat_flag(group)
     group.add_argument(
         "--node-eviction-rate",
         type=float,
@@ -262,6 +263,7 @@ def _node_settings(arguments: argparse.Namespace) -> NodeSettings:
         monitor_period_s=arguments.node_monitor_period,
         monitor_grace_s=arguments.node_monitor_grace_period,
         lost_grace_s=arguments.node_lost_grace_period,
+        heartbeat_interval_s=arguments.node_heartbeat_interval,
         eviction=EvictionRates(
             normal_per_s=arguments.node_eviction_rate,
             secondary_per_s=arguments.secondary_node_eviction_rate,

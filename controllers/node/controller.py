@@ -19,7 +19,7 @@ from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import condition, is_active, is_terminating, set_condition
-from steersman.rules.heartbeats import is_apiserver_lease, is_fenced
+from steersman.rules.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
 
 from controllers.node import ipam, lifecycle, zones
 from controllers.node.heartbeats import HeartbeatMonitor
@@ -44,6 +44,7 @@ class NodeSettings:
         lost_grace_s: time after missed heartbeats after which a node is unreachable; the greatest part of a failover.
             It must be longer than the stalls of busy machines.
         eviction: eviction rates.
+        heartbeat_interval_s: interval of the nodes' heartbeats.
     """
 
     pod_networks: Sequence[PodNetwork]
@@ -51,6 +52,7 @@ class NodeSettings:
     monitor_grace_s: float = 40.0
     lost_grace_s: float = 6.5
     eviction: EvictionRates = field(default_factory=EvictionRates)
+    heartbeat_interval_s: int = INTERVAL_S
 
 
 class NodeController:
@@ -64,7 +66,11 @@ class NodeController:
         self._leases = manager.informer(Lease)
         self._pods = manager.informer(Pod)
         self._settings = settings
-        self._heartbeats = HeartbeatMonitor(lease_grace_s=settings.monitor_grace_s, lost_grace_s=settings.lost_grace_s)
+        self._heartbeats = HeartbeatMonitor(
+            lease_grace_s=settings.monitor_grace_s,
+            lost_grace_s=settings.lost_grace_s,
+            interval_s=settings.heartbeat_interval_s,
+        )
         # Time at which each node's taints were first observed, on the monotonic clock.
         self._tainted: dict[str, dict[bytes, float]] = {}
         # Time at which the last eviction started, by zone.

@@ -14,7 +14,16 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from steersman.rules.conditions import condition
-from steersman.rules.heartbeats import CONNECTED, EXPIRE_S, FENCED_AFTER_S, INTERVAL_S, LOST, MISSING_MAX, nodes_in
+from steersman.rules.heartbeats import (
+    CONNECTED,
+    EXPIRE_S,
+    FENCED_AFTER_S,
+    INTERVAL_S,
+    LOST,
+    MISSING_MAX,
+    nodes_in,
+    scaled,
+)
 
 # Nodes that were silent for this share of the grace period do not count as ready: when all nodes are cut off at once,
 # the first one to miss its renewal must not be taken for the only one. More than a renewal takes.
@@ -31,16 +40,17 @@ class _Sign:
 
 @dataclass(frozen=True)
 class _Report:
-    """An apiserver's lease: the nodes that it lists, and when it was renewed."""
+    """An apiserver's lease: the nodes that it lists, when it was renewed, and for how long."""
 
     connected: frozenset[str]
     lost: frozenset[str]
     renewal: bytes | None
     seen_at_s: float
+    duration_s: float = EXPIRE_S
 
     def is_live(self, now_s: float) -> bool:
         """Return whether the apiserver has renewed its lease in time."""
-        return now_s - self.seen_at_s <= EXPIRE_S
+        return now_s - self.seen_at_s <= self.duration_s
 
 
 _NO_REPORT = _Report(frozenset(), frozenset(), None, float("-inf"))
@@ -49,7 +59,9 @@ _NO_REPORT = _Report(frozenset(), frozenset(), None, float("-inf"))
 class HeartbeatMonitor:
     """Decides which nodes are unreachable."""
 
-    def __init__(self, *, lease_grace_s: float, lost_grace_s: float) -> None:
+    def __init__(self, *, lease_grace_s: float, lost_grace_s: float, interval_s: int = INTERVAL_S) -> None:
+        self._interval_s = interval_s
+        self._expire_s = scaled(EXPIRE_S, interval_s)
         self._lease_grace_s = lease_grace_s
         self._lost_grace_s = lost_grace_s
         self._signs: dict[str, _Sign] = {}
@@ -85,7 +97,7 @@ class HeartbeatMonitor:
         if lease is not None:
             renewal = lease.spec.renew_time.SerializeToString()
             seen_at_s = before.seen_at_s if before.renewal == renewal else now_s
-            after = _Report(nodes_in(lease, CONNECTED), nodes_in(lease, LOST), renewal, seen_at_s)
+            after = _Report(nodes_in(lease, CONNECTED), nodes_in(lease, LOST), renewal, seen_at_s, self._expire_s)
         if before.is_live(now_s):
             self._supersede(before.connected - after.connected)
         if lease is not None:
@@ -123,20 +135,20 @@ class HeartbeatMonitor:
         if node not in self._lost and not self.is_connected(node, now_s):
             # The apiserver that received its heartbeats may have failed with it.
             expired_at_s = max(
-                (report.seen_at_s + EXPIRE_S for report in self._reports.values() if node in report.connected),
+                (report.seen_at_s + self._expire_s for report in self._reports.values() if node in report.connected),
                 default=float("-inf"),
             )
             sign = self._signs.get(node)
             heard_at_s = sign.seen_at_s if sign is not None else 0.0
             if expired_at_s >= heard_at_s:
                 # It may have confirmed heartbeats until its lease expired.
-                self._lost[node] = expired_at_s + MISSING_MAX * INTERVAL_S
+                self._lost[node] = expired_at_s + MISSING_MAX * self._interval_s
         return node in self._lost
 
     def remaining_s(self, node: str, now_s: float) -> float:
         """Return the seconds until a node counts as unreachable; 0 or less: it is unreachable."""
         if self.is_connected(node, now_s):
-            return EXPIRE_S + self._lost_grace_s
+            return self._expire_s + self._lost_grace_s
         if self.is_lost(node, now_s):
             return self._lost[node] + self._lost_grace_s - now_s
         sign = self._signs.get(node)
@@ -146,7 +158,7 @@ class HeartbeatMonitor:
         """Return the seconds until the fenced pods of a lost node have ended; None if the node is not lost."""
         if not self.is_lost(node, now_s):
             return None
-        return self._lost[node] + FENCED_AFTER_S - now_s
+        return self._lost[node] + scaled(FENCED_AFTER_S, self._interval_s) - now_s
 
     def is_fresh(self, node: str, now_s: float) -> bool:
         """Return whether a node was heard of lately."""

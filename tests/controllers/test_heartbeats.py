@@ -116,3 +116,11 @@ def test_a_node_that_renews_its_lease_after_the_failure_of_its_apiserver_is_not_
     seen.observe_node("n1", node_lease(2), None, 12)
     assert not seen.is_lost("n1", 12)
     assert seen.remaining_s("n1", 20) == 12 + LEASE_GRACE_S - 20
+
+
+def test_a_longer_interval_extends_the_leases_of_apiservers_and_the_fence() -> None:
+    seen = HeartbeatMonitor(lease_grace_s=LEASE_GRACE_S, lost_grace_s=LOST_GRACE_S, interval_s=5)
+    seen.observe_apiserver("a", apiserver(1, connected="n1"), 0)
+    assert seen.is_connected("n1", 5 * EXPIRE_S)
+    seen.observe_apiserver("a", apiserver(2, lost="n1"), 30)
+    assert seen.fenced_in_s("n1", 30) == 5 * FENCED_AFTER_S

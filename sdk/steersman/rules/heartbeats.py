@@ -2,6 +2,8 @@
 
 A node agent sends a heartbeat every second. Its apiserver writes nothing while they arrive. When they stop, the
 apiserver lists the node as lost in its own lease, `kube-system/apiserver-ID`.
+
+The durations here are those of the default interval. A cluster with a longer one multiplies them all by it (`scaled`).
 """
 
 from __future__ import annotations
@@ -32,6 +34,11 @@ FENCE_S = 9.0
 FENCE_MARGIN_S = 2.0
 # Time from the loss of a node until its fenced pods have certainly ended.
 FENCED_AFTER_S = FENCE_S + FENCE_MARGIN_S - MISSING_MAX * INTERVAL_S
+
+
+def scaled(duration_s: float, interval_s: int) -> float:
+    """Return a duration of this module for a cluster with another interval of heartbeats."""
+    return duration_s * interval_s / INTERVAL_S
 
 
 def is_fenced(pod: Any) -> bool:
