@@ -164,7 +164,7 @@ class Agent:
             api, config, self.runtime, images, node_informer, clock, lambda: self._eviction.state.pressure
         )
         self._lease = LeaseRenewer(api, config, clock, self.metrics)
-        self._heartbeats = HeartbeatStream(api, config.node_name, clock)
+        self._heartbeats = HeartbeatStream(api, config.node_name, clock, interval_s=config.heartbeat_interval_s)
         self.drivers = CSIDrivers()
         self._plugins = PluginWatcher(self.folders.plugin_registrations, {"CSIPlugin": self.drivers}, clock)
         self._csi_node = CSINodePublisher(api, lambda: self.node.node, self.drivers, clock)
@@ -260,6 +260,7 @@ class Agent:
             silent_s=self._heartbeats.silent_s,
             workers=self.pods.workers,
             cgroup_of=self._cgroup_of,
+            interval_s=config.heartbeat_interval_s,
         )
         self._storage_limits = StorageLimits(
             self.runtime, self.folders, clock, self.pods.workers, period_s=config.storage_check_s

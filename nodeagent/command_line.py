@@ -138,6 +138,7 @@ def _add_node_flags(group: argparse._ArgumentGroup) -> None:
         metavar="NAME=QUANTITY,...",
         help="resources reserved for the system, for example cpu=500m,memory=512Mi",
     )
+    flags.add_heartbeat_flag(group)
     group.add_argument(
         "--node-lease-renew-interval",
         type=_seconds,
@@ -475,6 +476,7 @@ def agent_config(arguments: argparse.Namespace) -> AgentConfig:
         max_pods=arguments.max_pods,
         pod_pids_max=max(0, arguments.pod_max_pids),
         reserved=arguments.system_reserved,
+        heartbeat_interval_s=arguments.node_heartbeat_interval,
         lease_renew_s=arguments.node_lease_renew_interval,
         lease_duration_s=round(arguments.node_lease_duration),
         status_update_s=arguments.node_status_update_frequency,

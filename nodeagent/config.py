@@ -48,6 +48,7 @@ class AgentConfig:
         image_gc_low: used share of the disk below which no more images are removed.
         image_unused_s: time for which an image must have been unused.
         runtime_grace_s: duration of a runtime outage after which the node is not ready.
+        heartbeat_interval_s: interval of heartbeats, with which the time until the fence closes grows.
         lease_renew_s: interval of lease renewals.
         lease_duration_s: duration of the lease, after which the node counts as lost.
         status_update_s: interval of measurements of the node's state.
@@ -99,6 +100,7 @@ class AgentConfig:
     image_gc_low: float = 0.80
     image_unused_s: float = 120.0
     runtime_grace_s: float = 30.0
+    heartbeat_interval_s: int = 1
     lease_renew_s: float = 10.0
     lease_duration_s: int = 40
     status_update_s: float = 10.0

@@ -12,7 +12,7 @@ from pathlib import Path
 import structlog
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules.heartbeats import FENCE_S, is_fenced
+from steersman.rules.heartbeats import FENCE_S, INTERVAL_S, is_fenced, scaled
 
 from nodeagent.fence import watchdog
 from nodeagent.pod.status import Rejection
@@ -38,6 +38,7 @@ class Fence:
         silent_s: Callable[[], float],
         workers: Callable[[], Iterable[PodWorker]],
         cgroup_of: Callable[[Pod], Path],
+        interval_s: int = INTERVAL_S,
     ) -> None:
         """Create a fence.
 
@@ -47,7 +48,9 @@ class Fence:
             silent_s: returns the seconds since the last confirmed heartbeat was sent.
             workers: returns the workers of all pods.
             cgroup_of: returns the folder of a pod's cgroup.
+            interval_s: interval of heartbeats.
         """
+        self._fence_s = scaled(FENCE_S, interval_s)
         self._folder = folder
         self._clock = clock
         self._silent_s = silent_s
@@ -59,10 +62,10 @@ class Fence:
         folder.mkdir(parents=True, exist_ok=True)
         before = watchdog.read(folder)
         # Without pods, the last agent was stopped and has reported that. Its pods run on until this one has connected.
-        self._inherited_s = before.deadline_s if before and before.pods else watchdog.uptime_s() + FENCE_S
+        self._inherited_s = before.deadline_s if before and before.pods else watchdog.uptime_s() + self._fence_s
 
     def _confirmed_until_s(self) -> float:
-        return watchdog.uptime_s() - self._silent_s() + FENCE_S
+        return watchdog.uptime_s() - self._silent_s() + self._fence_s
 
     def _deadline_s(self) -> float:
         return max(self._inherited_s, self._confirmed_until_s())
@@ -89,7 +92,7 @@ class Fence:
         if watchdog.uptime_s() >= self._deadline_s():
             for worker in fenced:
                 if worker.is_running:
-                    text = f"The node lost the control plane for {FENCE_S:g} s; the pod may be running elsewhere"
+                    text = f"The node lost the control plane for {self._fence_s:g} s; the pod may be running elsewhere"
                     worker.evict(Rejection(REASON, text, grace_s=0, disrupts=True))
         elif self._refused:
             self._refused = False
