@@ -10,6 +10,8 @@ import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from host.subprocesses import CommandFailed, run
+
 # Programs and the Debian packages that have them.
 PROGRAMS = {
     "ip": "iproute2",
@@ -89,12 +91,10 @@ def missing_kernel_features(trials: Iterable[Trial]) -> list[str]:
         missing.append("control groups, mounted at /sys/fs/cgroup")
     for command, what in trials:
         try:
-            done = subprocess.run(command, capture_output=True, text=True, timeout=20, check=False)
-        except OSError as error:
-            missing.append(f"{what} ({error})")
-            continue
-        if done.returncode != 0:
-            missing.append(f"{what} in the kernel ({done.stderr.strip() or 'refused'})")
+            run(*command)
+        except CommandFailed as error:
+            place = " in the kernel" if shutil.which(command[0]) else ""
+            missing.append(f"{what}{place} ({error.output.strip() or 'refused'})")
     return missing
 
 

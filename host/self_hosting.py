@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import time
 
 from steersman.client import Api, connect
 from steersman.manifests import codec
 
 from host import startup
+from host.deadline import Deadline
 from host.progress import Progress
 from host.services.pods import NAMESPACE, PodServices, mounted_folders
 from host.services.workloads import ROLE_LABEL, workload
@@ -50,7 +50,7 @@ async def _apply(chosen: MachineSettings, services: PodServices) -> None:
 
 async def _wait_for_pods(api: Api, chosen: MachineSettings) -> None:
     """Wait until the pods of the cluster run on this machine; they wait for the end of the static ones."""
-    deadline = time.monotonic() + PIVOT_S
+    deadline = Deadline(PIVOT_S)
     wanted = {program.name for program in chosen.control_programs}
     while True:
         pods = await api.pods.list(namespace=NAMESPACE, field_selector=f"spec.nodeName={chosen.name}")
@@ -61,6 +61,8 @@ async def _wait_for_pods(api: Api, chosen: MachineSettings) -> None:
         }
         if wanted <= running:
             return
-        if time.monotonic() > deadline:
-            raise StartFailed(f"the cluster did not start {', '.join(sorted(wanted - running))} after {PIVOT_S:g} s")
+        if deadline.has_passed():
+            raise StartFailed(
+                f"the cluster did not start {', '.join(sorted(wanted - running))} after {deadline.waited_s:.0f} s"
+            )
         await asyncio.sleep(0.2)

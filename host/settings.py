@@ -25,7 +25,7 @@ from steersman.server.logs import LEVELS
 
 from host.machine import Machine
 from host.services import command_lines
-from host.services.command_lines import APISERVER_PORT, ControlPlane, Networks, Node
+from host.services.command_lines import APISERVER_PORT, NODE_GRACE_S, PATIENT_NODE_GRACE_S, ControlPlane, Networks, Node
 from host.services.program import Program
 
 FOLDER = Path("/etc/steersman")
@@ -62,6 +62,7 @@ class ClusterSettings:
         load_balancers: network with the addresses of load balancers; empty: there are none.
         run_mode: whether the control plane runs as services, as static pods, or as pods of the cluster itself.
         log_level: lowest level that services log.
+        patient: whether leases, elections and heartbeats allow for slow machines.
     """
 
     name: str = "steersman"
@@ -71,6 +72,7 @@ class ClusterSettings:
     load_balancers: str = ""
     run_mode: str = "services"
     log_level: str = "info"
+    patient: bool = False
 
     def __post_init__(self) -> None:
         check_cluster_name(self.name)
@@ -84,6 +86,8 @@ class ClusterSettings:
         ):
             if value not in known:
                 raise ValueError(f"unknown {what} {value!r}")
+        if not isinstance(self.patient, bool):
+            raise ValueError(f"patient is {self.patient!r}; expected true or false")
 
     @classmethod
     def parse(cls, text: str) -> ClusterSettings:
@@ -152,6 +156,8 @@ class MachineSettings:
             is_joining=self.is_joining,
             # Another control plane may join at any time.
             is_elected=True,
+            node_grace_s=PATIENT_NODE_GRACE_S if self.cluster.patient else NODE_GRACE_S,
+            is_patient=self.cluster.patient,
         )
 
     @property
@@ -176,6 +182,7 @@ class MachineSettings:
             manifests=MANIFESTS,
             agent_flags=[f"--shutdown-file={SHUTDOWN}"],
             proxy_mode=self.cluster.proxy_mode,
+            is_patient=self.cluster.patient,
         )
 
     def client(self, identity: str) -> Context:

@@ -3,25 +3,28 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 
-from steersman import errors, until
-from steersman.client import connect
+from steersman import errors
+from steersman.client import Api, connect
 from steersman.core.v1 import Node
 
 from host import certificates, settings
+from host.deadline import Deadline, wait_for
 from host.progress import Progress
 from host.runtime import containerd, registries
 from host.runtime.registries import Registries
-from host.services import command_lines, manager
+from host.services import command_lines, manager, readiness
 from host.services.manager import ServiceManager
 from host.services.pods import PodServices
 from host.services.workloads import ROLE_LABEL
 from host.settings import HOME, MANIFESTS, PKI, REGISTRIES, SHUTDOWN, SOCKETS, MachineSettings
 from host.subprocesses import CommandFailed, run
 
+# Time in which the machine makes no progress (`host.deadline`).
 START_DEADLINE_S = 90.0
 _NODE_CLIENTS = ("nodeagent", "netproxy", "dns")
 _CONTROL_CLIENTS = ("scheduler", "controllers", "cloud-controllers", "ingress")
@@ -71,7 +74,7 @@ def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -
         if has_new_credentials and "containerd" not in changed:
             services.restart("containerd")
     with progress.step("importing images"):
-        containerd.import_own_images(machine, timeout_s=START_DEADLINE_S)
+        readiness.import_images(machine, Deadline(START_DEADLINE_S), _crash_check(services))
         # After a power failure, units, certificates and images would be empty files, and the machine stay off.
         run("sync", "--file-system", HOME, PKI)
     if chosen.is_control_plane:
@@ -115,22 +118,49 @@ def _write_files(chosen: MachineSettings) -> bool:
 async def wait_for_apiserver(chosen: MachineSettings, services: ServiceManager) -> None:
     """Wait until the apiserver of this computer answers from the store. Raises StartFailed."""
     own = replace(chosen.client("admin"), server=f"unix:{SOCKETS / 'apiserver.sock'}")
+
+    async def answered(api: Api) -> None:
+        while True:
+            with suppress(errors.Unavailable, errors.DeadlineExceeded):
+                await api.namespaces.list()
+                return
+
+    deadline = Deadline(START_DEADLINE_S)
     try:
-        async with asyncio.timeout(START_DEADLINE_S), connect(own) as api:
-            while True:
-                with suppress(errors.Unavailable, errors.DeadlineExceeded):
-                    await api.namespaces.list()
-                    return
+        async with connect(own) as api:
+            await wait_for(answered(api), deadline, _crash_check(services))
     except TimeoutError as error:
-        raise StartFailed(_failure("the apiserver does not answer", services)) from error
+        what = f"the apiserver does not answer after {deadline.waited_s:.0f} s"
+        raise StartFailed(_failure(what, services)) from error
 
 
 async def _wait_for_node(chosen: MachineSettings, services: ServiceManager) -> None:
-    async with connect(chosen.client("nodeagent")) as api:
-        try:
-            await api.nodes.wait(chosen.name, until.condition("Ready"), timeout_s=START_DEADLINE_S)
-        except until.WaitTimeout as error:
-            raise StartFailed(_failure(f"the node {chosen.name} is not ready", services)) from error
+    reason = f"no apiserver answers at {chosen.servers}"
+
+    def is_ready(node: Node | None) -> bool:
+        nonlocal reason
+        reason = readiness.why_not_ready(node)
+        return not reason
+
+    deadline = Deadline(START_DEADLINE_S)
+    try:
+        async with connect(chosen.client("nodeagent")) as api:
+            await wait_for(api.nodes.wait(chosen.name, is_ready), deadline, _crash_check(services))
+    except TimeoutError as error:
+        what = f"the node {chosen.name} is not ready after {deadline.waited_s:.0f} s: {reason}"
+        raise StartFailed(_failure(what, services)) from error
+
+
+def _crash_check(services: ServiceManager) -> Callable[[], None]:
+    """Return a function that raises StartFailed when a service keeps failing."""
+    loops = readiness.CrashLoops(services.states)
+
+    def check() -> None:
+        if failing := loops.find():
+            logs = "; ".join(map(services.logs_command, failing))
+            raise StartFailed(_failure(f"{', '.join(failing)} failed again and again; see {logs}", services))
+
+    return check
 
 
 async def _label_control_plane(chosen: MachineSettings) -> None:
@@ -145,7 +175,7 @@ async def _label_control_plane(chosen: MachineSettings) -> None:
 
 def _failure(what: str, services: ServiceManager) -> str:
     """Return a message with the last log lines of all services."""
-    lines = [f"{what} after {START_DEADLINE_S:g} s"]
+    lines = [what]
     for state in services.states():
         try:
             said = services.last_words(state.name)

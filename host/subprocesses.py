@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
+
+from host.deadline import SAMPLE_S, Deadline
+
+IDLE_MAX_S = 60.0
 
 
 class CommandFailed(Exception):
@@ -21,19 +26,43 @@ class CommandFailed(Exception):
         self.output = output
 
 
-def run(*command: str | Path, timeout_s: float = 60.0, stdin: str | None = None) -> str:
+def run(*command: str | Path, timeout_s: float | None = None, stdin: str | None = None) -> str:
     """Run a program and return its output.
 
+    Args:
+        command: the program and its arguments.
+        timeout_s: seconds after which it is killed; None: a minute in which the machine makes no progress.
+        stdin: its input.
+
     Raises:
-        CommandFailed: it is missing, ended badly, or took longer than `timeout_s` seconds.
+        CommandFailed: it is missing, ended badly, or took too long.
     """
     words = [str(word) for word in command]
+    pipe = subprocess.PIPE
     try:
-        done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=timeout_s, check=False)
+        process = subprocess.Popen(words, stdin=None if stdin is None else pipe, stdout=pipe, stderr=pipe, text=True)
     except FileNotFoundError as error:
         raise CommandFailed(words, f"{words[0]} is not installed") from error
-    except subprocess.TimeoutExpired as error:
-        raise CommandFailed(words, f"did not end within {timeout_s:g} s") from error
-    if done.returncode != 0:
-        raise CommandFailed(words, done.stderr or done.stdout)
-    return done.stdout
+    with process:
+        try:
+            output, said = _communicate(process, stdin, timeout_s)
+        except subprocess.TimeoutExpired as error:
+            raise CommandFailed(words, f"did not end within {error.timeout:g} s") from error
+        finally:
+            process.kill()
+    if process.returncode != 0:
+        raise CommandFailed(words, said or output)
+    return output
+
+
+def _communicate(process: subprocess.Popen[str], stdin: str | None, timeout_s: float | None) -> tuple[str, str]:
+    if timeout_s is not None:
+        return process.communicate(stdin, timeout_s)
+    # Only the first call of communicate() sends input, so it must not time out while the program is starting.
+    with suppress(subprocess.TimeoutExpired):
+        return process.communicate(stdin, SAMPLE_S if stdin is None else IDLE_MAX_S)
+    deadline = Deadline(IDLE_MAX_S)
+    while not deadline.has_passed():
+        with suppress(subprocess.TimeoutExpired):
+            return process.communicate(timeout=SAMPLE_S)
+    raise subprocess.TimeoutExpired(process.args, round(deadline.waited_s))

@@ -46,6 +46,7 @@ def control_plane(lab: Lab, control: Machine, settings: LabSettings) -> ControlP
         # All machines of a lab share the cores of one.
         workers=1,
         is_node=False,
+        is_patient=settings.patient,
     )
 
 
@@ -85,5 +86,6 @@ def node_programs(lab: Lab, node: Machine, settings: LabSettings) -> list[Progra
                 *([f"--log-export-url={settings.log_export_url}"] if settings.log_export_url else []),
             ],
             volume_pool=VOLUME_POOL,
+            is_patient=settings.patient,
         )
     )

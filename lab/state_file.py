@@ -29,6 +29,7 @@ class LabSettings:
         registries: mirrors, credentials and TLS settings, the text of a `registries.yaml`.
         addons: names of the enabled addons.
         log_export_url: collector of OpenTelemetry that gets the logs of all containers; empty: none.
+        patient: whether leases, elections and heartbeats allow for slow machines.
     """
 
     node_grace_s: float = 40.0
@@ -43,6 +44,7 @@ class LabSettings:
     registries: str = ""
     addons: tuple[str, ...] = ()
     log_export_url: str = ""
+    patient: bool = False
 
     @property
     def has_registry(self) -> bool:

@@ -7,27 +7,31 @@ import os
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from steersman import config as client_config
+from steersman import errors
 from steersman.client import Api, connect
 from steersman.clock import from_timestamp
 from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import Node
 
+from host.deadline import Deadline, wait_for
 from host.machine import Machine
 from host.progress import Progress
 from host.runtime import containerd
-from host.services import supervisor
+from host.services import readiness, supervisor
 from host.services.program import Program
 from host.subprocesses import CommandFailed
 from lab import certificates, gateway, network, registry, services, state_file, uplink
 from lab.layout import Lab
-from lab.machines import process_tree
+from lab.machines import power, process_tree
 from lab.state_file import LabSettings
 
+# Time in which the computer makes no progress (`host.deadline`).
 START_DEADLINE_S = 30.0
 END_GRACE_S = 5.0
 POLL_S = 0.02
@@ -200,23 +204,39 @@ def _is_configured(lab: Lab, config: Path) -> bool:
 
 def _equip(node: Machine) -> None:
     """Import the images of a node as soon as its containerd answers."""
-    _wait(node.containerd_socket.exists, f"containerd of {node.name}", node)
     try:
-        containerd.import_own_images(node, timeout_s=START_DEADLINE_S)
+        readiness.import_images(node, Deadline(START_DEADLINE_S), _failure_check([node]))
     except CommandFailed as error:
-        raise LabFailed(f"node {node.name} failed to import images: {error}") from error
+        raise LabFailed(f"node {node.name} failed to import images: {error}; see {node.logs}") from error
 
 
 def _wait(ready: Callable[[], bool], what: str, machine: Machine) -> None:
-    deadline = time.monotonic() + START_DEADLINE_S
+    deadline, check = Deadline(START_DEADLINE_S), _failure_check([machine])
     while not ready():
-        if time.monotonic() > deadline:
+        check()
+        if deadline.has_passed():
             said = process_tree.boot_failure(machine)
             raise LabFailed(
-                f"{what} did not start within {START_DEADLINE_S:g} s; see {machine.logs}"
+                f"{what} did not start within {deadline.waited_s:.0f} s; see {machine.logs}"
                 + (f": {said}" if said else "")
             )
         time.sleep(POLL_S)
+
+
+def _failure_check(machines: Sequence[Machine]) -> Callable[[], None]:
+    """Return a function that raises LabFailed when a started machine has died, or a service of it keeps failing."""
+    loops = {machine: readiness.CrashLoops(supervisor.Supervisor(machine).states) for machine in machines}
+
+    def check() -> None:
+        for machine, found in loops.items():
+            if not power.is_on(machine.power_lock):
+                said = process_tree.boot_failure(machine) or "it has logged nothing"
+                raise LabFailed(f"the machine {machine.name} ended while it started: {said}; see {machine.logs}")
+            if failing := found.find():
+                words = "".join(f"\n  {_last_words(machine, service)}" for service in failing)
+                raise LabFailed(f"a service of {machine.name} failed again and again; see {machine.logs}{words}")
+
+    return check
 
 
 def _in_parallel(work: Callable[[Machine], None], nodes: list[Machine]) -> None:
@@ -227,18 +247,24 @@ def _in_parallel(work: Callable[[Machine], None], nodes: list[Machine]) -> None:
 
 async def _all_ready(lab: Lab, started: Sequence[Machine], since: datetime) -> None:
     """Wait until the started apiservers serve, and the started nodes have reported Ready since a given time."""
-    async with connect(certificates.admin_context(lab)) as api:
-        missing = {machine.name for machine in started}
-        try:
-            async with asyncio.timeout(START_DEADLINE_S):
-                for control in lab.controls:
-                    if control in started:
-                        await _apiserver_ready(lab, control)
-                        missing.discard(control.name)
-                await every_node_ready(api, missing, since)
-        except TimeoutError as error:
-            where = ", ".join(sorted(missing)) or "the control plane"
-            raise LabFailed(f"not ready within {START_DEADLINE_S:g} s: {where}\n{_all_last_words(lab)}") from error
+    missing = {machine.name for machine in started}
+    reasons: dict[str, str] = {}
+
+    async def ready(api: Api) -> None:
+        for control in lab.controls:
+            if control in started:
+                await _apiserver_ready(lab, control)
+                missing.discard(control.name)
+        await every_node_ready(api, missing, since, reasons)
+
+    deadline = Deadline(START_DEADLINE_S)
+    try:
+        async with connect(certificates.admin_context(lab)) as api:
+            await wait_for(ready(api), deadline, _failure_check(started))
+    except TimeoutError as error:
+        named = [f"{name} ({reasons[name]})" if reasons.get(name) else name for name in sorted(missing)]
+        where = ", ".join(named) or "the control plane"
+        raise LabFailed(f"not ready within {deadline.waited_s:.0f} s: {where}\n{_all_last_words(lab)}") from error
 
 
 async def _apiserver_ready(lab: Lab, control: Machine) -> None:
@@ -246,7 +272,10 @@ async def _apiserver_ready(lab: Lab, control: Machine) -> None:
     context = replace(certificates.admin_context(lab), server=f"unix:{lab.socket(control, 'apiserver')}")
     async with connect(context) as api:
         api.wait_for_server = True
-        await api.namespaces.list()
+        while True:
+            with suppress(errors.Unavailable, errors.DeadlineExceeded):
+                await api.namespaces.list()
+                return
 
 
 def failing_services(lab: Lab) -> list[str]:
@@ -277,12 +306,17 @@ def _all_last_words(lab: Lab) -> str:
     )
 
 
-async def every_node_ready(api: Api, missing: set[str], since: datetime) -> None:
-    """Wait until nodes have reported Ready since a given time, and take their names from the missing ones."""
+async def every_node_ready(api: Api, missing: set[str], since: datetime, reasons: dict[str, str] | None = None) -> None:
+    """Wait until nodes have reported Ready since a given time, and take their names from the missing ones.
+
+    `reasons` gets, by node, the message of its condition while it is not ready.
+    """
     changed = asyncio.Event()
     nodes: Informer[Node] = Informer(api.nodes)
 
     def note(_old: Node | None, new: Node | None) -> None:
+        if new is not None and reasons is not None:
+            reasons[new.metadata.name] = readiness.why_not_ready(new)
         # Ignore conditions that were reported before the machine was started.
         if new is not None and any(
             condition.type == "Ready"

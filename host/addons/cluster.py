@@ -8,7 +8,6 @@ cluster, where machines read them before they join.
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
@@ -20,6 +19,7 @@ from steersman.core.v1 import ConfigMap, Pod
 
 from host.addons import catalog, objects
 from host.addons.catalog import ADDONS, AddonSettings
+from host.deadline import Deadline
 from host.init import SETTINGS_MAP
 from host.requirements import RequirementsMissing
 from host.services.pods import NAMESPACE, launcher, mounted_folders, pod_spec
@@ -159,11 +159,11 @@ def _daemon_set(program: Program, addons: Sequence[str]) -> dict[str, Any]:
 
 async def _wait(api: Api, name: str, node: str = "") -> list[str]:
     """Wait until an addon runs on all machines, or on one, or has failed where it does not; return the reasons."""
-    deadline = time.monotonic() + START_S
+    deadline = Deadline(START_S)
     while True:
         pods = await _pods(api, name, node=node)
         is_decided = bool(pods) and all(_is_ready(pod) or _failure(pod) for pod in pods)
-        if is_decided or time.monotonic() > deadline:
+        if is_decided or deadline.has_passed():
             return _failures(name, pods)
         await asyncio.sleep(0.2)
 

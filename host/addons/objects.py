@@ -11,6 +11,7 @@ from steersman.client import Api
 from steersman.manifests import codec
 
 from host.addons.catalog import AddonError
+from host.deadline import Deadline, wait_for
 
 MANAGER = "steer-addons"
 READY_S = 60.0
@@ -41,11 +42,12 @@ async def write(api: Api, initial: Sequence[Manifest], former: Sequence[Manifest
                 with suppress(errors.NotFound):
                     await api.resource(kinds.by_api(data["apiVersion"], kind)).delete(name, namespace=namespace)
         for _, namespace, name in (_name(data) for data in wanted if data["kind"] == "Deployment"):
-            await api.deployments.wait(name, until.ready(), namespace=namespace, timeout_s=READY_S)
+            ready = api.deployments.wait(name, until.ready(), namespace=namespace)
+            await wait_for(ready, Deadline(READY_S))
     except errors.ApiError as error:
         raise AddonError(f"cannot write the objects of the addons: {error.message}") from error
-    except until.WaitTimeout as error:
-        raise AddonError(f"{error}; steer why deployment/{name} -n {namespace}") from error
+    except TimeoutError as error:
+        raise AddonError(f"the Deployment {name} is not ready; steer why deployment/{name} -n {namespace}") from error
 
 
 def _name(data: Manifest) -> tuple[str, str, str]:

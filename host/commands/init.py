@@ -7,7 +7,7 @@ import ipaddress
 from dataclasses import asdict, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from steer.errors import CommandError
@@ -55,6 +55,7 @@ Examples:
   steer init                             make this computer the first machine of a cluster
   steer init --address 10.0.0.1          if it has several addresses
   steer init --cluster-name production
+  steer init --patient                   on a Raspberry Pi, or an emulated machine
   steer init --addons ingress,metrics    steer addons list shows them, and changes them later
   steer init --from-backup monday.backup  restore a cluster whose control planes are lost
 """
@@ -86,6 +87,12 @@ Examples:
     "[default: services]",
 )
 @click.option(
+    "--patient",
+    is_flag=True,
+    default=None,
+    help="For slow machines: longer leases, elections and heartbeats on all machines. Failures are noticed later.",
+)
+@click.option(
     "--addons",
     metavar="NAME,...",
     callback=_addons,
@@ -110,6 +117,7 @@ def init(
     run_mode: str | None,
     addons: tuple[str, ...],
     from_backup: Path | None,
+    patient: bool | None = None,
 ) -> None:
     """Make this computer the first machine of a cluster: a control plane that also runs pods.
 
@@ -136,6 +144,7 @@ def init(
             "load_balancers": load_balancers,
             "proxy_mode": proxy_mode,
             "run_mode": run_mode,
+            "patient": patient or None,
         }
         known = settings.read()
         cluster = {key: value for key, value in given.items() if value is not None}
@@ -176,7 +185,7 @@ def init(
 
 
 def _settings(
-    known: MachineSettings | None, name: str | None, address: str | None, cluster: dict[str, str]
+    known: MachineSettings | None, name: str | None, address: str | None, cluster: dict[str, Any]
 ) -> MachineSettings:
     """Return the settings of this machine: what it has, or what the flags say."""
     from host import addresses

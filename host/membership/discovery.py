@@ -22,7 +22,8 @@ from steersman.config import Context
 from host.membership.join_token import JoinToken
 
 SERVER_NAME = "apiserver"
-CONNECT_S = 10.0
+# The kernel of a slow machine accepts connections at once, but its apiserver may take long for the handshake.
+CONNECT_S, HANDSHAKE_S = 10.0, 60.0
 
 
 class WrongCluster(Exception):
@@ -35,8 +36,10 @@ def _presented_certificate(address: str) -> x509.Certificate:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.set_alpn_protocols(["h2"])
-    with socket.create_connection((host.strip("[]"), int(port)), CONNECT_S) as plain, context.wrap_socket(plain) as tls:
-        return x509.load_der_x509_certificate(tls.getpeercert(True) or b"")
+    with socket.create_connection((host.strip("[]"), int(port)), CONNECT_S) as plain:
+        plain.settimeout(HANDSHAKE_S)
+        with context.wrap_socket(plain) as tls:
+            return x509.load_der_x509_certificate(tls.getpeercert(True) or b"")
 
 
 def check_server(certificate: x509.Certificate, token: JoinToken, now: datetime) -> None:

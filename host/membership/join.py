@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import TypeVar
 
 import steersman
 from cryptography import x509
@@ -31,7 +34,11 @@ from host.runtime import registries
 from host.settings import PKI, REGISTRIES, ClusterSettings, MachineSettings
 from host.startup import StartFailed
 
-SIGNING_S = 60.0
+T = TypeVar("T")
+
+# For each certificate. The work is that of another machine, whose progress cannot be seen here.
+SIGNING_S, PATIENT_SIGNING_S = 60.0, 300.0
+ATTEMPTS_MAX = 4
 # Certificates are valid from some minutes earlier than now, and users compare the times of events.
 CLOCK_SKEW_S = 30.0
 
@@ -96,7 +103,26 @@ async def inquire(servers: str, token: JoinToken, name: str, now: datetime, *, i
         RegistriesError: this machine cannot use the cluster's configuration of registries.
         ApiError: the cluster refused the token.
     """
-    authority = await discovery.find_authority(servers, token, now)
+    began_s = time.monotonic()
+
+    def clock() -> datetime:
+        return now + timedelta(seconds=time.monotonic() - began_s)
+
+    return await _with_retries(lambda: _inquire(servers, token, name, clock, is_known=is_known))
+
+
+async def _with_retries(calls: Callable[[], Awaitable[T]]) -> T:
+    """Repeat idempotent calls that an apiserver on a slow machine did not answer in time."""
+    for _ in range(ATTEMPTS_MAX - 1):
+        with suppress(errors.DeadlineExceeded):
+            return await calls()
+    return await calls()
+
+
+async def _inquire(
+    servers: str, token: JoinToken, name: str, clock: Callable[[], datetime], *, is_known: bool
+) -> Invitation:
+    authority = await discovery.find_authority(servers, token, clock())
     async with discovery.connect(servers, authority, token) as api:
         server = (await versions.of_server(api)).version
         if not versions.are_compatible(server, steersman.__version__):
@@ -104,7 +130,7 @@ async def inquire(servers: str, token: JoinToken, name: str, now: datetime, *, i
                 f"the cluster has version {server}, and this machine {steersman.__version__}: "
                 "minor versions may differ by one; install another version here, or upgrade the cluster first"
             )
-        await _check_clock(api, now)
+        await _check_clock(api, clock)
         if not is_known and await _node_exists(api, name):
             raise JoinRefused(
                 f"the cluster has a node {name!r} already; choose another name with --name, "
@@ -133,15 +159,18 @@ async def _node_exists(api: Api, name: str) -> bool:
     return True
 
 
-async def _check_clock(api: Api, now: datetime) -> None:
+async def _check_clock(api: Api, clock: Callable[[], datetime]) -> None:
     """Compare the clocks, by the creation time of an object that is not created."""
     trial = CertificateSigningRequest()
     trial.metadata.generate_name = "clock-"
     trial.spec.signer_name = API_CLIENT
     trial.spec.request = signing_request(_subject("clock"), new_key())
     trial.spec.usages.append("client auth")
+    sent = clock()
     made = await api.certificatesigningrequests.create(trial, dry_run=True)
-    ahead_s = (now - from_timestamp(made.metadata.creation_timestamp)).total_seconds()
+    theirs = from_timestamp(made.metadata.creation_timestamp)
+    # The time that the call takes is no difference of the clocks.
+    ahead_s = (min(max(theirs, sent), clock()) - theirs).total_seconds()
     if abs(ahead_s) > CLOCK_SKEW_S:
         raise JoinRefused(
             f"the clock of this machine is {abs(ahead_s):.0f} s {'ahead of' if ahead_s > 0 else 'behind'} that of the "
@@ -172,7 +201,7 @@ def join(
         write_private(REGISTRIES, invitation.registries)
     if not invitation.keys:
         with progress.step("certificates"):
-            runner.run(_request_identities(chosen, token))
+            runner.run(_with_retries(lambda: _request_identities(chosen, token)))
         startup.start(chosen, progress, runner)
     else:
         for name, content in invitation.keys.items():
@@ -199,34 +228,36 @@ async def _request_identities(chosen: MachineSettings, token: JoinToken) -> None
     """Request the missing identities of a node: the agent's with the token, and the others as the node."""
     user = f"system:node:{chosen.name}"
     agent = PKI / "nodeagent.pem"
-    async with _signing(), asyncio.timeout(SIGNING_S):
-        if not agent.exists():
-            async with discovery.connect(chosen.servers, (PKI / "ca.crt").read_bytes(), token) as api:
-                write_private(agent, await request_identity(api, KUBELET_CLIENT, _subject(user, "system:nodes")))
-        async with connect(chosen.client("nodeagent")) as api:
-            await _ensure_node(api, chosen)
-            if not (PKI / "serving.pem").exists():
-                names = alternative_names([chosen.name, chosen.address])
-                serving = await request_identity(api, KUBELET_SERVING, _subject(user, "system:nodes"), names)
-                write_private(PKI / "serving.pem", serving)
-            for name, service, groups in (
-                ("netproxy", "system:kube-proxy", ["system:node-proxier"]),
-                ("dns", "system:kube-dns", []),
-            ):
-                if not (PKI / f"{name}.pem").exists():
-                    write_private(
-                        PKI / f"{name}.pem", await request_identity(api, API_CLIENT, _subject(service, *groups))
-                    )
+    limit_s = PATIENT_SIGNING_S if chosen.cluster.patient else SIGNING_S
+
+    async def save(file: Path, request: Awaitable[bytes]) -> None:
+        async with _signing(limit_s), asyncio.timeout(limit_s):
+            write_private(file, await request)
+
+    if not agent.exists():
+        async with discovery.connect(chosen.servers, (PKI / "ca.crt").read_bytes(), token) as api:
+            await save(agent, request_identity(api, KUBELET_CLIENT, _subject(user, "system:nodes")))
+    async with connect(chosen.client("nodeagent")) as api:
+        await _ensure_node(api, chosen)
+        if not (serving := PKI / "serving.pem").exists():
+            names = alternative_names([chosen.name, chosen.address])
+            await save(serving, request_identity(api, KUBELET_SERVING, _subject(user, "system:nodes"), names))
+        for name, service, groups in (
+            ("netproxy", "system:kube-proxy", ["system:node-proxier"]),
+            ("dns", "system:kube-dns", []),
+        ):
+            if not (file := PKI / f"{name}.pem").exists():
+                await save(file, request_identity(api, API_CLIENT, _subject(service, *groups)))
 
 
 @asynccontextmanager
-async def _signing() -> AsyncIterator[None]:
+async def _signing(limit_s: float = SIGNING_S) -> AsyncIterator[None]:
     """Say what to do when the cluster does not sign a request in time."""
     try:
         yield
     except TimeoutError as error:
         raise StartFailed(
-            f"the cluster did not sign the certificates of this machine within {SIGNING_S:g} s; on a control plane, "
+            f"the cluster did not sign a certificate of this machine within {limit_s:g} s; on a control plane, "
             "steer get csr shows the request, and steer status whether the controllers run; then repeat steer join"
         ) from error
 

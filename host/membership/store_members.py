@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from host.deadline import Deadline
 from host.membership.store_command import STEER_STORE, store_command
 from host.services.command_lines import STORE_PEER_PORT
 from host.subprocesses import CommandFailed, run
@@ -84,7 +85,7 @@ class StoreMembers:
 
     def wait(self) -> None:
         """Wait until a member answers, and unless it is a learner, with a majority behind it. Raises CommandFailed."""
-        deadline = time.monotonic() + PROMOTION_S
+        deadline = Deadline(PROMOTION_S)
         while True:
             try:
                 self.all()
@@ -92,7 +93,7 @@ class StoreMembers:
             except CommandFailed as error:
                 if _REFUSAL_OF_LEARNERS in error.output:
                     return
-                if time.monotonic() > deadline:
+                if deadline.has_passed():
                     raise
                 time.sleep(RETRY_S)
 
@@ -114,11 +115,11 @@ class StoreMembers:
         """Wait until the member at an address has started, because only then it counts as a possible voter.
 
         Raises:
-            CommandFailed: it has not after `PROMOTION_S` seconds.
+            CommandFailed: it has not after `PROMOTION_S` seconds without progress.
         """
-        deadline = time.monotonic() + PROMOTION_S
+        deadline = Deadline(PROMOTION_S)
         while not any(member.address == address and member.name for member in self.all()):
-            if time.monotonic() > deadline:
+            if deadline.has_passed():
                 raise CommandFailed(["steer", "store"], f"the member at {address} has not started; see steer status")
             time.sleep(RETRY_S)
 
@@ -126,18 +127,18 @@ class StoreMembers:
         """Give learners their vote, as many as leave the number of voters odd.
 
         Raises:
-            CommandFailed: a learner has not caught up after `PROMOTION_S` seconds.
+            CommandFailed: a learner has not caught up after `PROMOTION_S` seconds without progress.
         """
         self._promote(learners_to_promote)
 
     def _promote(self, select: Callable[[Sequence[StoreMember]], list[StoreMember]]) -> None:
-        deadline = time.monotonic() + PROMOTION_S
+        deadline = Deadline(PROMOTION_S)
         # Other machines that join promote the same learners, so the members are read before every attempt.
         while learners := select(self.all()):
             try:
                 self._store("promote", learners[0].identifier)
             except CommandFailed as error:
-                if time.monotonic() > deadline:
+                if deadline.has_passed():
                     lost = learners[0]
                     raise CommandFailed(
                         error.command,

@@ -21,6 +21,16 @@ DNS_ADDRESS = "169.254.20.10"
 BLOCK_DEVICES = "block-devices"
 # Seconds of a leader election between machines of one network.
 ELECTION = {"lease-duration": 4, "renew-deadline": 3, "retry-period": 0.5}
+# A patient cluster bears stalls of half a minute, as slow machines have them, and notices failures that much later.
+PATIENT_ELECTION = {"lease-duration": 60, "renew-deadline": 45, "retry-period": 5}
+NODE_GRACE_S, PATIENT_NODE_GRACE_S = 40.0, 200.0
+_HEARTBEATS = "--node-heartbeat-interval=5"
+PATIENT_FLAGS = {
+    "store": ("--heartbeat-interval=500", "--election-timeout=5000"),
+    "apiserver": (_HEARTBEATS,),
+    "controllers": (_HEARTBEATS, "--node-lost-grace-period=60"),
+    "nodeagent": (_HEARTBEATS, "--node-lease-renew-interval=30s", f"--node-lease-duration={PATIENT_NODE_GRACE_S:g}s"),
+}
 
 
 @dataclass(frozen=True)
@@ -42,11 +52,12 @@ class ControlPlane:
         networks: the networks of the cluster.
         members: addresses of the members of the store by name, this machine's among them.
         is_joining: whether the store exists, and this machine's member is new in it.
-        is_elected: whether there are other control planes, so that schedulers and controllers elect a leader.
+        is_elected: whether there may be other control planes, so that schedulers and controllers elect a leader.
         node_grace_s: how long a node may be silent before its pods are moved.
         etcd: whether a real etcd is the store.
         workers: number of processes of the apiserver, and of the ingress addon; 0: by the number of cores.
         is_node: whether the machine also runs pods.
+        is_patient: whether leases, elections and heartbeats allow for slow machines.
     """
 
     machine: Machine
@@ -56,10 +67,11 @@ class ControlPlane:
     members: Mapping[str, IPv4Address]
     is_joining: bool = False
     is_elected: bool = False
-    node_grace_s: float = 40.0
+    node_grace_s: float = NODE_GRACE_S
     etcd: bool = False
     workers: int = 0
     is_node: bool = True
+    is_patient: bool = False
 
     @property
     def cloud_socket(self) -> Path:
@@ -71,7 +83,18 @@ class ControlPlane:
         """The flags with which one of several replicas works, and another takes over within seconds."""
         if not self.is_elected:
             return []
-        return ["--leader-elect", *(f"--leader-elect-{name}={value}" for name, value in ELECTION.items())]
+        durations = PATIENT_ELECTION if self.is_patient else ELECTION
+        # Only the first machine of a cluster: its settings do not change when others join.
+        is_first = len(self.members) == 1 and not self.is_joining
+        return [
+            "--leader-elect",
+            *(f"--leader-elect-{name}={value}" for name, value in durations.items()),
+            *(["--leader-elect-likely-alone"] if is_first else []),
+        ]
+
+
+def _patience(service: str, is_patient: bool) -> Sequence[str]:
+    return PATIENT_FLAGS[service] if is_patient else ()
 
 
 def python(module: str, *arguments: str) -> list[str]:
@@ -110,6 +133,7 @@ def control_plane(control: ControlPlane) -> list[Program]:
         f"--etcd-cafile={pki / 'store-ca.crt'}",
         f"--etcd-certfile={store_client}",
         f"--etcd-keyfile={store_client}",
+        *_patience("apiserver", control.is_patient),
         *tls(pki / "apiserver.pem", ca),
     )
     scheduler = python(
@@ -132,6 +156,7 @@ def control_plane(control: ControlPlane) -> list[Program]:
         f"--cluster-signing-cert-file={ca}",
         f"--cluster-signing-key-file={pki / 'ca.key'}",
         f"--certificates-dir={pki}",
+        *_patience("controllers", control.is_patient),
         *control.election,
         *tls(pki / "controllers.pem", ca),
     )
@@ -196,6 +221,7 @@ def _store(control: ControlPlane) -> list[str]:
         "--peer-cert-allowed-cn=store",
         f"--listen-metrics-urls=https://{address}:2381",
         *(["--initial-cluster-state=existing"] if control.is_joining else []),
+        *_patience("store", control.is_patient),
     ]
     if not control.etcd:
         if len(control.members) > 1:
@@ -230,6 +256,7 @@ class Node:
         manifests: folder of the manifests of static pods.
         agent_flags: further flags of the node agent.
         volume_pool: space for volumes on the node's disk, as a quantity; empty: half of the free disk.
+        is_patient: whether leases and heartbeats allow for slow machines.
     """
 
     machine: Machine
@@ -243,6 +270,7 @@ class Node:
     has_load_balancers: bool = True
     agent_flags: Sequence[str] = ()
     volume_pool: str = ""
+    is_patient: bool = False
 
 
 def node(given: Node) -> list[Program]:
@@ -266,6 +294,7 @@ def node(given: Node) -> list[Program]:
         f"--cni-conf-dir={machine.home / 'cni'}",
         f"--cni-bin-dir={CNI_BINARIES}",
         f"--cluster-dns={DNS_ADDRESS}",
+        *_patience("nodeagent", given.is_patient),
         *given.agent_flags,
         *serving,
     )

@@ -16,8 +16,10 @@ from typing import Any
 from steersman.core.v1.pod_pb2 import Pod
 from typing_extensions import override
 
+from host.deadline import Deadline
 from host.machine import Machine
-from host.runtime import containerd, images
+from host.runtime import images
+from host.services import readiness
 from host.services.manager import ServiceManager
 from host.services.program import Program, ProgramState
 from host.subprocesses import CommandFailed, run
@@ -72,7 +74,7 @@ class PodServices(ServiceManager):
         inside = [each for each in programs if each.name in INSIDE and each.name not in handed_over]
         if inside:
             # The pods never pull their image.
-            containerd.import_own_images(self._machine, timeout_s=IMPORT_S)
+            readiness.import_images(self._machine, Deadline(IMPORT_S))
         self._manifests.mkdir(mode=0o700, parents=True, exist_ok=True)
         for name in sorted(self._static() - {each.name for each in inside}):
             self._file(name).unlink()
@@ -101,10 +103,12 @@ class PodServices(ServiceManager):
         elif container:
             # The cluster cannot replace a pod without this very service; the node agent can start its container again.
             self._ctr("tasks", "kill", "--signal", "SIGTERM", container)
-        deadline = time.monotonic() + START_S
+        deadline = Deadline(START_S)
         while self._running(service)[1] in (before, 0):
-            if time.monotonic() > deadline:
-                raise CommandFailed(["restart", service], f"its pod did not start again within {START_S:g} s")
+            if deadline.has_passed():
+                raise CommandFailed(
+                    ["restart", service], f"its pod did not start again within {deadline.waited_s:.0f} s"
+                )
             time.sleep(0.1)
 
     @override
@@ -141,15 +145,17 @@ class PodServices(ServiceManager):
 
     def wait_for_static_pods(self) -> None:
         """Wait until the static pods without a manifest have ended. Raises CommandFailed."""
-        deadline = time.monotonic() + START_S
+        deadline = Deadline(START_S)
         pods = [f"{PREFIX}{service}-{self._machine.name}" for service in INSIDE - self._static()]
         selectors = [f'labels."io.kubernetes.pod.name"=={pod}' for pod in pods]
         while containers := set(self._ctr("containers", "list", "--quiet", *selectors).split()):
             tasks = [line.split() for line in self._ctr("tasks", "list").splitlines()[1:]]
             if not any(name in containers and state == "RUNNING" for name, _, state in tasks):
                 return
-            if time.monotonic() > deadline:
-                raise CommandFailed(["pivot"], f"a static pod of the control plane did not end within {START_S:g} s")
+            if deadline.has_passed():
+                raise CommandFailed(
+                    ["pivot"], f"a static pod of the control plane did not end within {deadline.waited_s:.0f} s"
+                )
             time.sleep(0.1)
 
     def _file(self, service: str) -> Path:

@@ -14,6 +14,7 @@ from typing import Any
 
 from typing_extensions import override
 
+from host.deadline import Deadline
 from host.machine import Machine
 from host.services.manager import ServiceManager
 from host.services.program import Program, ProgramState
@@ -219,9 +220,9 @@ class Supervisor(ServiceManager):
 
 
 def _eventually(holds: Callable[[], bool], timeout_s: float) -> bool:
-    deadline = time.monotonic() + timeout_s
+    deadline = Deadline(timeout_s)
     while not holds():
-        if time.monotonic() > deadline:
+        if deadline.has_passed():
             return False
         time.sleep(0.05)
     return True

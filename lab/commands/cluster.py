@@ -104,7 +104,7 @@ Examples:
     "--node-grace-period",
     type=float,
     metavar="S",
-    help="Seconds without a heartbeat until a node is unreachable.  [default: 40, or as before]",
+    help="Seconds without a heartbeat until a node is unreachable.  [default: 40, 200 if patient, or as before]",
 )
 @click.option(
     "--log-level",
@@ -168,6 +168,12 @@ Examples:
     help="Addons to enable, of those that steer addons list shows, such as ingress; none: no addon.  "
     "[default: none, or as before]",
 )
+@click.option(
+    "--patient/--no-patient",
+    default=None,
+    help="For slow machines: longer leases, elections and heartbeats. Failures are noticed later.  "
+    "[default: not patient, or as before]",
+)
 @click.option("--fresh", is_flag=True, help="Delete an existing cluster with all of its data first.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @click.pass_context
@@ -191,6 +197,7 @@ def up(
     addons: str | None,
     fresh: bool,
     yes: bool,
+    patient: bool | None = None,
 ) -> None:
     """Start a cluster on this machine. Each node has its own network namespace.
 
@@ -217,7 +224,8 @@ def up(
             raise CommandError(f"the lab {name!r} has the driver uml; steer lab up {name} starts it")
         known = None if fresh else state_file.read(Lab(name))
         given = {
-            "node_grace_s": node_grace_period,
+            "node_grace_s": _node_grace_s(node_grace_period, patient, known[1] if known else LabSettings()),
+            "patient": patient,
             "log_level": log_level,
             "etcd": None if store is None else store == "etcd",
             "offline": offline,
@@ -266,6 +274,16 @@ def up(
                 _demo(lab, progress, runner)
         if changes or demo:
             _next_steps(name, demo, settings.registry_port)
+
+
+def _node_grace_s(given_s: float | None, patient: bool | None, before: LabSettings) -> float | None:
+    """Return the nodes' new grace period, which follows --patient unless it was chosen; None: it stays."""
+    from host.services.command_lines import NODE_GRACE_S, PATIENT_NODE_GRACE_S
+
+    defaults = {False: NODE_GRACE_S, True: PATIENT_NODE_GRACE_S}
+    if given_s is None and patient is not None and before.node_grace_s == defaults[before.patient]:
+        return defaults[patient]
+    return given_s
 
 
 def _move_store(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progress) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 from contextlib import suppress
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from typing import Any
 from steersman.client import connect
 from steersman.manifests import files
 
+from host.deadline import Deadline, wait_for
 from host.subprocesses import CommandFailed, run
 from lab import network
 from lab.certificates import admin_context
@@ -55,14 +55,18 @@ async def apply(lab: Lab, manifest: Path = MANIFEST) -> Example:
         deployment = next(obj for obj in applied if type(obj).__name__ == "Deployment")
         service = next(obj for obj in applied if type(obj).__name__ == "Service")
         name, namespace = deployment.metadata.name, deployment.metadata.namespace
+
+        async def available() -> None:
+            async for event in api.deployments.watch(namespace=namespace, name=name):
+                if event.object is not None and event.object.status.available_replicas >= deployment.spec.replicas:
+                    return
+
+        deadline = Deadline(READY_DEADLINE_S)
         try:
-            async with asyncio.timeout(READY_DEADLINE_S):
-                async for event in api.deployments.watch(namespace=namespace, name=name):
-                    if event.object is not None and event.object.status.available_replicas >= deployment.spec.replicas:
-                        break
+            await wait_for(available(), deadline)
         except TimeoutError as error:
             raise LabFailed(
-                f"the example's pods are not ready within {READY_DEADLINE_S:g} s: steer describe pods"
+                f"the example's pods are not ready within {deadline.waited_s:.0f} s: steer describe pods"
             ) from error
         selector = ",".join(f"{k}={v}" for k, v in deployment.spec.selector.match_labels.items())
         pods = await api.pods.list(namespace=namespace, label_selector=selector)
@@ -77,7 +81,7 @@ def ask(lab: Lab, url: str) -> str:
         CommandFailed: there was none.
     """
     namespace = network.NAMESPACES / lab.nodes[0].namespace
-    return run("nsenter", f"--net={namespace}", sys.executable, "-c", _ASK, url, timeout_s=10).strip()
+    return run("nsenter", f"--net={namespace}", sys.executable, "-c", _ASK, url).strip()
 
 
 def answers(lab: Lab, example: Example) -> list[str]:

@@ -189,6 +189,7 @@ def _flags(settings: LabSettings) -> dict[str, object]:
         "store": ("etcd" if settings.etcd else "", ""),
         "offline": (settings.offline, default.offline),
         "cloud": (settings.cloud, default.cloud),
+        "patient": (settings.patient, default.patient),
         "dual-stack": (settings.dual_stack, default.dual_stack),
         "proxy-mode": (settings.proxy_mode, default.proxy_mode),
         "log-export-url": (settings.log_export_url, default.log_export_url),
