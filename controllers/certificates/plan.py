@@ -57,9 +57,9 @@ def parse_request(pem: bytes) -> RequestedIdentity:
     addresses: list[str] = []
     others = False
     try:
-        alternatives = request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alternatives = list(request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value)
     except x509.ExtensionNotFound:
-        alternatives = x509.SubjectAlternativeName([])
+        alternatives = []
     for each in alternatives:
         if isinstance(each, x509.DNSName):
             hosts.append(each.value)
