@@ -14,6 +14,8 @@ process removes everything except its files.
     cloud/           the cloud provider: machines, routes and load balancers
     certificates.py  CAs, identities and client configurations
     up.py, down.py   start and deletion of a lab
+    drivers/         `steer lab`: one interface for namespaces, virtual machines and ssh
+    qemu/, uml/      virtual machines, and in virtual/ the parts that they share
     remote/          clusters of machines that ssh reaches
     commands/        `steer up`, `down`, `status`, `node`, `image`, `certificates`
 """

@@ -12,6 +12,7 @@ from host.subprocesses import CommandFailed
 from lab import network
 from lab.layout import Lab
 from lab.machines import process_tree, volumes
+from lab.virtual import process
 
 
 def take_down(lab: Lab, client_config: Path, *, grace_s: float = 5.0) -> bool:
@@ -31,6 +32,8 @@ def take_down(lab: Lab, client_config: Path, *, grace_s: float = 5.0) -> bool:
     found = network.namespaces(lab.namespace_prefix)
     something = bool(found) or lab.home.exists()
     process_tree.end_lab(lab, grace_s=grace_s)
+    # The uplink of virtual machines is in none of the namespaces.
+    process.cut(lab.uplink)
     for namespace in found:
         network.remove(namespace)
     with suppress(CommandFailed):

@@ -106,10 +106,9 @@ def disable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
 
 def _continue_inside(ctx: click.Context, name: str, *words: str) -> None:
     """Replace this process by the same command on a control plane, if the lab has virtual machines."""
-    from host.progress import Progress
-    from lab.drivers.uml import UmlDriver
+    from lab.commands.lab import virtual_driver
 
-    driver = UmlDriver.existing(name, config_path(ctx), Progress())
+    driver = virtual_driver(ctx, name)
     if driver is not None:
         command = driver.steer_command("addons", *words)
         os.execvp(command[0], command)

@@ -210,7 +210,7 @@ def up(
     from lab import gateway, preflight, registry, state_file
     from lab.commands.addons import write_objects
     from lab.down import take_down
-    from lab.drivers import uml
+    from lab.drivers import virtual
     from lab.layout import Lab
     from lab.state_file import LabSettings
     from lab.up import bring_up
@@ -220,8 +220,8 @@ def up(
         logs.configure("steer", level="error")
         progress = Progress()
         config = config_path(ctx)
-        if uml.file_of(name).exists():
-            raise CommandError(f"the lab {name!r} has the driver uml; steer lab up {name} starts it")
+        if other := virtual.recorded(name):
+            raise CommandError(f"the lab {name!r} has the driver {other.driver}; steer lab up {name} starts it")
         known = None if fresh else state_file.read(Lab(name))
         given = {
             "node_grace_s": _node_grace_s(node_grace_period, patient, known[1] if known else LabSettings()),

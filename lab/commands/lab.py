@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from lab.drivers.description import Description
     from lab.drivers.driver import Driver
     from lab.drivers.ssh import SshDriver
+    from lab.drivers.virtual import VirtualDriver
 
 
 @click.group()
@@ -27,7 +28,7 @@ def lab() -> None:
 
     \b
     name: shop
-    driver: netns       # namespaces of this computer; ssh: machines that you list
+    driver: netns       # namespaces of this computer; qemu, uml: virtual machines; ssh: machines that you list
     control-planes: 3
     nodes: 3
     """
@@ -63,6 +64,39 @@ def _by_ssh(ctx: click.Context, file: Path) -> SshDriver:
     return SshDriver(inventory.read(file), file, config_path(ctx), Progress())
 
 
+def virtual_driver(ctx: click.Context, name: str, wanted: Description | None = None) -> VirtualDriver | None:
+    """Return the driver of a lab of virtual machines; None if the name has none, and none is wanted.
+
+    For a user other than root and the driver qemu, the command continues in the lab's user namespace instead.
+
+    Args:
+        ctx: the command.
+        name: name of the lab.
+        wanted: a new lab, or changes of the one that exists.
+
+    Raises:
+        DriverError: the lab cannot be changed in this way.
+    """
+    from host.progress import Progress
+    from lab.drivers import description, virtual
+    from lab.drivers.qemu import QemuDriver
+    from lab.drivers.uml import UmlDriver
+    from lab.qemu import rootless
+
+    if os.geteuid() != 0:
+        own = rootless.lab_of_user(name)
+        if os.access(own.home / virtual.FILE, os.F_OK) or (wanted and wanted.driver == description.QEMU):
+            rootless.continue_inside(own, sys.argv[1:])
+    known = virtual.recorded(name)
+    described = known or wanted
+    if described is None:
+        return None
+    driver = QemuDriver if described.driver == description.QEMU else UmlDriver
+    if known is not None and wanted is not None:
+        described = driver(known, config_path(ctx), Progress()).merge(wanted)
+    return driver(described, config_path(ctx), Progress())
+
+
 def _driver(ctx: click.Context, reference: str) -> Driver:
     """Return the driver of a lab that exists. Raises CommandError if it does not."""
     from steersman.server import logs
@@ -70,7 +104,6 @@ def _driver(ctx: click.Context, reference: str) -> Driver:
     from host.progress import Progress
     from lab import state_file
     from lab.drivers.netns import NetnsDriver
-    from lab.drivers.uml import UmlDriver
     from lab.layout import Lab
 
     # Hide the SDK's retries while the apiserver starts.
@@ -79,7 +112,7 @@ def _driver(ctx: click.Context, reference: str) -> Driver:
     if described is None:
         return _by_ssh(ctx, Path(reference))
     known = state_file.read(Lab(described.name))
-    if known is None and (driver := UmlDriver.existing(described.name, config_path(ctx), Progress())):
+    if known is None and (driver := virtual_driver(ctx, described.name)):
         return driver
     if known is None:
         raise CommandError(f"the lab {described.name!r} does not exist; steer lab up {reference} makes it")
@@ -96,27 +129,36 @@ Examples:
 @_lab
 @click.option(
     "--driver",
-    type=click.Choice(["netns", "uml"]),
-    help="netns: namespaces; uml: machines with a kernel of their own.  [default: netns, or as before]",
+    type=click.Choice(["netns", "qemu", "uml"]),
+    help="netns: namespaces; qemu: virtual machines with Debian; uml: lighter ones with the programs of this "
+    "computer.  [default: netns, or as before]",
 )
 @click.option("--control-planes", type=int, metavar="N", help="Machines with a control plane: 1, 3 or 5.  [default: 1]")
 @click.option("--nodes", type=int, metavar="N", help="Number of nodes.  [default: 3, or as before]")
+@click.option(
+    "--offline/--online", default=None, help="Whether machines have no way out.  [default: online, or as before]"
+)
 @click.pass_context
-def up(ctx: click.Context, lab: str, driver: str | None, control_planes: int | None, nodes: int | None) -> None:
+def up(
+    ctx: click.Context,
+    lab: str,
+    driver: str | None,
+    control_planes: int | None,
+    nodes: int | None,
+    offline: bool | None,
+) -> None:
     """Make a lab, add its new machines, and start those that are off. Nothing is deleted."""
     from dataclasses import replace
 
     from host.commands.init import init
-    from host.progress import Progress
     from lab import state_file
     from lab.commands import cluster
     from lab.drivers import description
-    from lab.drivers.uml import UmlDriver
     from lab.layout import Lab
 
     with explained():
         described = _described(lab)
-        if _file_of(lab) is not None and (driver, control_planes, nodes) != (None, None, None):
+        if _file_of(lab) is not None and {driver, control_planes, nodes, offline} != {None}:
             raise CommandError(f"{lab} says which machines the lab has; change it there, and leave out the flags")
         if described is None:
             remote = _by_ssh(ctx, Path(lab))
@@ -128,20 +170,30 @@ def up(ctx: click.Context, lab: str, driver: str | None, control_planes: int | N
             control_planes=control_planes or described.control_planes,
             nodes=nodes or described.nodes,
         )
-        known = UmlDriver.existing(described.name, config_path(ctx), Progress())
-        if known is not None and _file_of(lab) is None and driver is None:
-            described = replace(described, driver=description.UML)
-        if described.driver == description.UML:
+        if _file_of(lab) is None and driver is None and (known := virtual_driver(ctx, described.name)):
+            described = replace(described, driver=known.driver)
+        if described.driver == description.UML and offline is False:
+            raise CommandError("machines of the driver uml have no way out; the driver qemu has an uplink")
+        if described.driver == description.QEMU and offline is not None:
+            described = replace(described, qemu=replace(described.qemu, is_offline=offline))
+        if described.driver != description.NETNS:
             if state_file.read(Lab(described.name)) is not None:
                 raise CommandError(f"the lab {described.name!r} has the driver netns; choose another name for this one")
             # Refuses wrong values before machines are made.
             init.make_context("steer init", list(described.flags))
-            machines = UmlDriver(known.merge(described) if known else described, config_path(ctx), Progress())
-            _say_changes(ctx, machines.name, machines.up(), "started")
+            machines = virtual_driver(ctx, described.name, described)
+            assert machines is not None
+            started = machines.up()
+            if machines.has_cluster:
+                _say_changes(ctx, machines.name, started, "started")
+            else:
+                click.echo(f"The machines {', '.join(machines.machines)} run; steer lab ssh {lab} control enters one.")
             return
         numbers = {"--control-planes": described.control_planes, "--nodes": described.nodes}
         words = [f"{flag}={number}" for flag, number in numbers.items() if number is not None]
         words = [f"--name={described.name}", *words, *described.flags]
+        if offline is not None:
+            words.append("--offline" if offline else "--online")
         cluster.up.main(words, "steer up", standalone_mode=False, obj=ctx.find_root().obj)
 
 
@@ -285,6 +337,28 @@ def cut(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
         driver.cut(_chosen(driver, machines))
 
 
+@lab.command(epilog="\b\nExamples:\n  steer lab pause shop n2\n  steer lab pause shop         all machines")
+@_lab
+@_machines
+@click.pass_context
+def pause(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
+    """Freeze virtual machines, or all. They keep their memory, and steer lab resume lets them run on."""
+    with explained():
+        driver = _driver(ctx, lab)
+        driver.pause(_chosen(driver, machines))
+
+
+@lab.command(epilog="\b\nExamples:\n  steer lab resume shop n2")
+@_lab
+@_machines
+@click.pass_context
+def resume(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
+    """Let paused machines run on, or all, with the current time."""
+    with explained():
+        driver = _driver(ctx, lab)
+        driver.resume(_chosen(driver, machines))
+
+
 @lab.command(
     epilog="""\b
 Examples:
@@ -330,7 +404,7 @@ def add_node(ctx: click.Context, lab: str, host: str) -> None:
         driver = _driver(ctx, lab)
         name = driver.add_node(host)
         _write_number_of_nodes(lab, driver)
-        click.echo(f"The node {name} is ready.")
+        click.echo(f"The {'node' if driver.has_cluster else 'machine'} {name} is ready.")
 
 
 @lab.command("remove-node", epilog="\b\nExamples:\n  steer lab remove-node shop n4")
@@ -347,6 +421,10 @@ def remove_node(ctx: click.Context, lab: str, machine: str, force: bool) -> None
         driver = _driver(ctx, lab)
         check_machine(driver.machines, machine)
         driver.check_removable(machine)
+        if not driver.has_cluster:
+            driver.remove_node(machine)
+            _write_number_of_nodes(lab, driver)
+            return
         node = driver.node_name(machine)
         if not force:
             with Progress().step(f"moving the pods of {node}"):
@@ -410,31 +488,17 @@ def snapshot(ctx: click.Context, lab: str, name: str, action: str | None) -> Non
             work[action](name)
 
 
-@lab.command(
-    epilog="\b\nExamples:\n  steer lab kernel\n  steer lab kernel --source linux-7.2.tar.xz     from kernel.org"
-)
-@click.option(
-    "--source",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    metavar="FILE",
-    help="Archive with the source of Linux 7.2 or newer.  [default: that of Debian's newest kernel]",
-)
-def kernel(source: Path | None) -> None:
-    """Build a faster kernel for the driver uml.
-
-    Labs of virtual machines start three times as fast with it. The build takes ten minutes on two cores, and 2.5 GB in
-    /var/tmp. Machines use it from their next start on, until /usr/local/lib/steersman/uml is deleted. Programs in them,
-    also those in pods, can then become root on this computer: run no strangers' programs there.
-    """
-    from host.progress import Progress
-    from lab.uml import kernel_build
-
-    with explained():
-        try:
-            kernel_build.build(source.absolute() if source else None, Progress())
-        except kernel_build.SourceError as error:
-            raise CommandError(str(error)) from error
-        click.echo("Machines use the new kernel from their next start on.")
+@lab.command(epilog="\b\nExamples:\n  steer lab kernel")
+@click.option("--source", metavar="FILE", expose_value=False, help="Ignored.")
+def kernel() -> None:
+    """Do nothing: labs use Debian's kernels, and need no other."""
+    click.echo("This command is no longer needed: the driver uml uses Debian's kernel, and qemu is faster with KVM.")
+    built = Path("/usr/local/lib/steersman/uml")
+    if built.exists():
+        click.echo(
+            f"The kernel in {built} is not used, because pods in it can become root on this computer. Stop and start "
+            "labs that still run with it, and delete that directory."
+        )
 
 
 @lab.command(epilog="\b\nExamples:\n  steer lab down shop.yaml")

@@ -2,10 +2,12 @@
 
 driver.py        the interface
 netns.py         network namespaces of this computer, which `steer up` makes as well
-uml.py           virtual machines on this computer
+qemu.py          virtual machines with a stock distribution
+uml.py           virtual machines with the programs of this computer
+virtual.py       what qemu and uml have in common
 ssh.py           machines that ssh reaches
-local.py         what netns and uml have in common
-remote.py        what uml and ssh have in common
+local.py         what netns and virtual machines have in common
+remote.py        what virtual machines and ssh have in common
 description.py   the file of a lab
 document.py      YAML with clear errors, and changes that keep its comments
 """

@@ -1,29 +1,31 @@
 """The file of a lab whose machines are on this computer.
 
 name: shop
-driver: netns          # or uml
+driver: netns          # or qemu, uml
 control-planes: 3      # 1, 3 or 5; default: 1
 nodes: 5               # default: 3
-up: {offline: true}    # flags of steer up; for uml `init`, flags of steer init
+up: {offline: true}    # flags of steer up; for qemu and uml `init`, flags of steer init
+
+The driver qemu has further keys: `lab/qemu/settings.py`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-from lab.drivers.document import DocumentError, mapping, number, text
+from lab.drivers.document import DocumentError, flag, mapping, number, text
+from lab.qemu import settings
+from lab.qemu.settings import QemuSettings
 from lab.remote.inventory import INIT_FLAGS
 
-NETNS, SSH, UML = "netns", "ssh", "uml"
-DRIVERS = (NETNS, UML, SSH)
-FLAGS = {NETNS: "up", UML: "init"}
-# Flags of `steer up` that are off, by the names of the others.
-_OFF = {"offline": "--online", "cloud": "--no-cloud"}
+NETNS, QEMU, SSH, UML = "netns", "qemu", "ssh", "uml"
+DRIVERS = (NETNS, QEMU, UML, SSH)
+FLAGS = {NETNS: "up", QEMU: "init", UML: "init"}
 
 
 @dataclass(frozen=True)
@@ -36,6 +38,7 @@ class Description:
         control_planes: number of machines with a control plane.
         nodes: number of nodes.
         flags: further flags, of the command that FLAGS names.
+        qemu: settings of that driver.
     """
 
     name: str
@@ -43,6 +46,7 @@ class Description:
     control_planes: int | None = None
     nodes: int | None = None
     flags: tuple[str, ...] = ()
+    qemu: QemuSettings = field(default_factory=QemuSettings)
 
 
 def driver_of(content: Any, path: Path) -> str:
@@ -59,34 +63,24 @@ def parse(content: Any, path: Path) -> Description:
     """Return the lab in the content of a file. Raises DocumentError."""
     where, driver = str(path), driver_of(content, path)
     flags = FLAGS[driver]
-    top = mapping(content, ("name", "driver", "control-planes", "nodes", flags), where)
+    own = settings.KEYS if driver == QEMU else ()
+    top = mapping(content, ("name", "driver", "control-planes", "nodes", flags, *own), where)
     name = text(top, "name", where)
     if not name:
         raise DocumentError(f"{where}: name is missing, such as: name: shop")
     given = top.get(flags)
     if not isinstance(given, dict | None):
         raise DocumentError(f"{where}: {flags} must be a mapping of the flags of steer {flags}")
-    if driver == UML:
+    if driver != NETNS:
         mapping(given or {}, INIT_FLAGS, f"{where}: {flags}")
     return Description(
         name,
         driver,
         number(top, "control-planes", where),
         number(top, "nodes", where),
-        tuple(_flag(str(key), value, f"{where}: {flags}") for key, value in (given or {}).items()),
+        tuple(flag(str(key), value, f"{where}: {flags}") for key, value in (given or {}).items()),
+        settings.parse(top, path),
     )
-
-
-def _flag(key: str, value: Any, where: str) -> str:
-    if isinstance(value, dict | list | None):
-        raise DocumentError(f"{where}: {key} must be text, a number, true or false")
-    if value is True:
-        return f"--{key}"
-    if value is False:
-        if key not in _OFF:
-            raise DocumentError(f"{where}: {key} cannot be false; leave it out")
-        return _OFF[key]
-    return f"--{key}={value}"
 
 
 def dump(name: str, driver: str, control_planes: int, nodes: int, flags: Mapping[str, Any]) -> str:

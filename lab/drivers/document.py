@@ -9,6 +9,9 @@ from typing import Any
 
 import yaml
 
+# Flags of `steer up` that are off, by the names of the others.
+_OFF = {"offline": "--online", "cloud": "--no-cloud"}
+
 
 class DocumentError(ValueError):
     """A file is invalid; the message names the file, the key and the remedy."""
@@ -52,6 +55,27 @@ def number(given: Mapping[str, Any], key: str, where: str) -> int | None:
     if value is not None and (isinstance(value, bool) or not isinstance(value, int)):
         raise DocumentError(f"{where}: {key} must be a number")
     return value
+
+
+def boolean(given: Mapping[str, Any], key: str, where: str) -> bool | None:
+    """Return the truth value of a key, None if it is missing. Raises DocumentError."""
+    value = given.get(key)
+    if not isinstance(value, bool | None):
+        raise DocumentError(f"{where}: {key} must be true or false")
+    return value
+
+
+def flag(key: str, value: object, where: str) -> str:
+    """Return the flag of a command that a key and its value mean. Raises DocumentError."""
+    if isinstance(value, dict | list | None):
+        raise DocumentError(f"{where}: {key} must be text, a number, true or false")
+    if value is True:
+        return f"--{key}"
+    if value is False:
+        if key not in _OFF:
+            raise DocumentError(f"{where}: {key} cannot be false; leave it out")
+        return _OFF[key]
+    return f"--{key}={value}"
 
 
 def set_number(path: Path, key: str, value: int) -> None:

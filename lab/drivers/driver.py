@@ -45,6 +45,11 @@ class Driver(ABC):
     def nodes(self) -> list[str]:
         """The names of the machines that can be removed: those without a control plane."""
 
+    @property
+    def has_cluster(self) -> bool:
+        """False for bare machines, without Steersman."""
+        return True
+
     def node_name(self, machine: str) -> str:
         """Return the name of a machine's node."""
         return machine
@@ -76,6 +81,14 @@ class Driver(ABC):
     @abstractmethod
     def start(self, machines: Sequence[str]) -> list[str]:
         """Start machines that are off, and wait until they are ready; return remarks for the user."""
+
+    def pause(self, machines: Sequence[str]) -> None:
+        """Freeze machines: they keep their memory, and neither run nor answer."""
+        raise DriverError(f"the machines of the lab {self.name!r} cannot be paused; that needs the driver qemu or uml")
+
+    def resume(self, machines: Sequence[str]) -> None:
+        """Let paused machines run on."""
+        raise DriverError(f"the machines of the lab {self.name!r} are never paused; steer lab start starts them")
 
     @abstractmethod
     def partition(self, groups: Sequence[Sequence[str]]) -> None:

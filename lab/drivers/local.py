@@ -13,7 +13,7 @@ from host.machine import Machine
 from lab import network, state_file
 from lab.drivers.driver import Driver, DriverError, check_machine
 from lab.layout import Lab, LayoutError
-from lab.machines import volumes
+from lab.machines import process_tree, volumes
 from lab.snapshots import Snapshots
 
 
@@ -65,7 +65,9 @@ class LocalDriver(Driver):
             volumes.release(self._lab.home)
             self._snapshots.restore(name)
             # The number of machines may be another one.
-            for namespace in network.namespaces(self._lab.namespace_prefix):
+            namespaces = network.namespaces(self._lab.namespace_prefix)
+            process_tree.end_all(namespaces, grace_s=0)
+            for namespace in namespaces:
                 network.remove(namespace)
 
     @override

@@ -58,13 +58,18 @@ class RemoteDriver(Driver):
 
     @override
     def status(self) -> Status:
+        return self._services(self.machines)
+
+    def _services(self, machines: Sequence[str]) -> Status:
+        """Ask some machines for their services."""
+
         def ask(machine: RemoteMachine) -> tuple[str, bool]:
             try:
                 return self._cluster.steer(machine, "status"), True
             except RemoteFailed as error:
                 return f"{error}\n", False
 
-        found = self._cluster.on_each(self._cluster.inventory.machines, ask)
+        found = self._cluster.on_each([self._machine(name) for name in machines], ask)
         return Status("\n".join(text for text, _ in found), all(is_healthy for _, is_healthy in found))
 
     @override

@@ -36,17 +36,19 @@ class RemoteCluster:
     Attributes:
         inventory: the machines.
         has_own_files: whether the machines have the files of this computer, and so the same version.
+        slowness: factor on the time limits of ssh, for emulated machines.
     """
 
     inventory: Inventory
     has_own_files: bool = False
+    slowness: int = 1
 
     def command(self, machine: RemoteMachine, words: Sequence[str], *, has_terminal: bool = False) -> list[str]:
         """Return the command line that runs a command on a machine, or a shell if it is empty."""
         config = ("-F", str(self.inventory.ssh_config)) if self.inventory.ssh_config else ()
         # Only people can answer questions, for example for a password.
         options = ("-t",) if has_terminal else ("-o", "BatchMode=yes")
-        timeout = f"ConnectTimeout={CONNECT_S}"
+        timeout = f"ConnectTimeout={CONNECT_S * self.slowness}"
         return ["ssh", *config, *options, "-o", timeout, "--", machine.host, *([shlex.join(words)] if words else [])]
 
     def run(self, machine: RemoteMachine, *words: str, stdin: str = "") -> str:
@@ -56,7 +58,7 @@ class RemoteCluster:
             RemoteFailed: the machine cannot be reached, or the command failed.
         """
         try:
-            return run(*self.command(machine, words), stdin=stdin, timeout_s=COMMAND_S)
+            return run(*self.command(machine, words), stdin=stdin, timeout_s=COMMAND_S * self.slowness)
         except CommandFailed as error:
             # Without the progress that steer shows before its error.
             said = error.output.strip()

@@ -23,12 +23,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from lab.drivers.document import DocumentError, load, mapping, text
+from lab.drivers.document import DocumentError, flag, load, mapping, text
 
 # Nothing that ssh would take for an option.
 _HOST = re.compile(r"[A-Za-z0-9_][-\w.@:\[\]%]{0,255}", re.ASCII)
 # Flags of `steer init` for a cluster, and not for one machine.
-INIT_FLAGS = ("pod-network", "service-network", "load-balancers", "proxy-mode", "addons")
+INIT_FLAGS = ("pod-network", "service-network", "load-balancers", "proxy-mode", "addons", "patient")
 _TOP = ("name", "driver", "machines", "init", "steer", "ssh-config", "power")
 _MACHINE = ("host", "control-plane", "name", "address")
 _POWER = ("start", "stop", "cut")
@@ -115,7 +115,7 @@ def parse(content: Any, path: Path) -> Inventory:
     return Inventory(
         name=text(top, "name", str(path)) or "steersman",
         machines=machines,
-        init_flags=[f"--{key}={text(init, key, f'{path}: init')}" for key in init],
+        init_flags=[flag(key, value, f"{path}: init") for key, value in init.items()],
         steer=text(top, "steer", str(path)) or "steer",
         ssh_config=path.parent / str(config) if config else None,
         power={key: text(power, key, f"{path}: power") for key in power},

@@ -19,23 +19,27 @@ class Kernel:
     Attributes:
         program: its program.
         modules: folder with its modules, by version.
-        flags: further arguments of its command line.
     """
 
     program: Path
     modules: Path
-    flags: tuple[str, ...] = ()
 
 
 DEBIAN = Kernel(Path("/usr/bin/linux.uml"), Path("/usr/lib/uml/modules"))
-_FOLDER = Path("/usr/local/lib/steersman/uml")
-# From `steer lab kernel`. Programs reach it by signals instead of ptrace.
-FAST = Kernel(_FOLDER / "linux", _FOLDER / "modules", ("seccomp=on",))
 
-
-def installed() -> Kernel:
-    """Return the faster kernel if it was built, and Debian's otherwise."""
-    return FAST if FAST.program.exists() else DEBIAN
+# The machine's kernel reads the files of this computer. It may write to its own folder alone, whatever its root does.
+# The memory of machines is in /dev/shm.
+_CONFINED = """\
+set -e
+own=$1
+shift
+mount --bind "$own" "$own"
+while read -r _ _ _ _ path _; do
+    case $path in "$own" | /dev/shm) continue ;; esac
+    mount -o remount,bind,ro "$path" 2>/dev/null || true
+done </proc/self/mountinfo
+exec "$@"
+"""
 
 
 def create_disk(file: Path, size_mib: int) -> None:
@@ -63,7 +67,6 @@ def command(
     return [
         *("taskset", "--cpu-list", str(cores[number % len(cores)])),
         str(kernel.program),
-        *kernel.flags,
         f"mem={memory_mib}M",
         *("root=/dev/root", "rootfstype=hostfs", "rootflags=/", "ro"),
         f"init={first_program}",
@@ -75,3 +78,8 @@ def command(
         "quiet",
         "systemd.show_status=false",
     ]
+
+
+def confined(folder: Path, words: list[str]) -> list[str]:
+    """Return the command line of a machine that can write to one directory of this computer alone."""
+    return ["unshare", "--mount", "--propagation=private", "sh", "-c", _CONFINED, "machine", str(folder), *words]

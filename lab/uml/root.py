@@ -76,7 +76,6 @@ if [ ! -e etc/steersman-lab ]; then
 fi
 echo {name} >etc/hostname
 cp -RP {files}/. .
-modprobe -d /mnt/kernel br_netfilter
 ip link set lo up
 {network}
 umount /proc

@@ -1,4 +1,4 @@
-"""The network of a lab's machines: one namespace with a bridge, from which nothing leads out.
+"""The network of a lab's machines: one namespace with a bridge, from which only an uplink leads out.
 
 Programs of this computer reach the machines by ssh through that namespace, and their apiservers by unix sockets.
 """
@@ -31,7 +31,7 @@ Host *
     UserKnownHostsFile /dev/null
     LogLevel ERROR
     ServerAliveInterval 5
-    ServerAliveCountMax 3
+    ServerAliveCountMax 12
     ControlMaster auto
     ControlPath {home}/%n.ssh
     ControlPersist 30
@@ -108,7 +108,7 @@ def _serve_sockets(lab: Lab, namespace: str) -> None:
     inside = ("nsenter", f"--net={network.NAMESPACES / namespace}")
     with (lab.home / "relay.log").open("ab") as log, power.switched_on(lock) as held:
         subprocess.Popen(
-            [*inside, sys.executable, "-m", "lab.uml.relay", *relays],
+            [*inside, sys.executable, "-m", "lab.virtual.relay", *relays],
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,

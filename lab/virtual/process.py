@@ -1,4 +1,4 @@
-"""Power of a machine: its kernel is a process of this computer, in the network namespace of the lab."""
+"""Power of a machine: it is a process of this computer, in the network namespace of the lab."""
 
 from __future__ import annotations
 
@@ -17,32 +17,15 @@ from lab.machines import power
 
 OFF_WITHIN_S = 10.0
 
-# The machine's kernel reads the files of this computer. It may write to its own folder alone, whatever its root does.
-# The memory of machines is in /dev/shm.
-_CONFINED = """\
-set -e
-own=$1
-shift
-mount --bind "$own" "$own"
-while read -r _ _ _ _ path _; do
-    case $path in "$own" | /dev/shm) continue ;; esac
-    mount -o remount,bind,ro "$path" 2>/dev/null || true
-done </proc/self/mountinfo
-exec "$@"
-"""
-
 
 def start(machine: Machine, command: Sequence[str]) -> None:
-    """Run the kernel of a machine that is off; return at once. Its console goes to `console.log`."""
-    words = [
-        "nsenter",
-        f"--net={network.NAMESPACES / machine.namespace}",
-        "unshare",
-        "--mount",
-        "--propagation=private",
-    ]
-    words += ["sh", "-c", _CONFINED, "machine", str(machine.home), *command]
-    with (machine.home / "console.log").open("wb") as console, power.switched_on(machine.power_lock) as lock:
+    """Run the process of a machine that is off; return at once. Its output goes to `console.log`.
+
+    A machine without a network namespace runs in that of this computer.
+    """
+    inside = ["nsenter", f"--net={network.NAMESPACES / machine.namespace}"] if machine.namespace else []
+    machine.home.mkdir(parents=True, exist_ok=True)
+    with console_of(machine).open("wb") as console, power.switched_on(machine.power_lock) as lock:
         # The console must not be a file.
         printer = subprocess.Popen(
             ["cat"],
@@ -53,7 +36,7 @@ def start(machine: Machine, command: Sequence[str]) -> None:
             start_new_session=True,
         )
         kernel = subprocess.Popen(
-            words,
+            [*inside, *command],
             stdin=subprocess.DEVNULL,
             stdout=printer.stdin,
             stderr=subprocess.STDOUT,
@@ -64,6 +47,11 @@ def start(machine: Machine, command: Sequence[str]) -> None:
     assert printer.stdin is not None
     printer.stdin.close()
     _pid_file(machine).write_text(str(kernel.pid))
+
+
+def console_of(machine: Machine) -> Path:
+    """Return the file with the output of a machine since its last start."""
+    return machine.home / "console.log"
 
 
 def is_on(machine: Machine) -> bool:
@@ -85,12 +73,19 @@ def cut(machine: Machine) -> None:
     wait_until_off(machine, OFF_WITHIN_S)
 
 
+def send_signal(machine: Machine, number: signal.Signals) -> None:
+    """Send a signal to the main process of a machine, if it is on."""
+    if is_on(machine):
+        with suppress(ProcessLookupError):
+            os.kill(int(_pid_file(machine).read_text()), number)
+
+
 def wait_until_off(machine: Machine, timeout_s: float) -> None:
     """Wait until a machine is off. Raises CommandFailed."""
     deadline = time.monotonic() + timeout_s
     while is_on(machine):
         if time.monotonic() > deadline:
-            raise CommandFailed([machine.name], f"is still on after {timeout_s:g} s; see {machine.home}/console.log")
+            raise CommandFailed([machine.name], f"is still on after {timeout_s:g} s; see {console_of(machine)}")
         time.sleep(0.05)
 
 

@@ -1,4 +1,4 @@
-"""`python -m lab.uml.relay SOCKET=ADDRESS:PORT...`: unix sockets in front of servers in another network.
+"""`python -m lab.virtual.relay SOCKET=ADDRESS:PORT...`: unix sockets in front of servers in another network.
 
 Connections stay encrypted from end to end.
 """

@@ -1,0 +1,123 @@
+"""Steersman in a machine: its dependencies in the versions of this computer, and a copy of the code that runs here.
+
+The dependencies are part of the image that is built, and the code is not, so new code needs no new image.
+"""
+
+from __future__ import annotations
+
+import base64
+import importlib.metadata
+import importlib.util
+import io
+import re
+import shlex
+import tarfile
+
+from host.requirements import FILES, MODE_PROGRAMS, PROGRAMS
+
+HOME = "/opt/steersman"
+STEER = "/usr/local/bin/steer"
+_CODE = f"{HOME}/code"
+_DISTRIBUTIONS = ("steersman", "steersman-server")
+_EXTRAS = ("server", "acme")
+_MODULES = (
+    *("grpcwire", "steersman", "steer", "etcd", "cri", "csi", "envoy", "gobgp"),
+    *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy", "addons", "host", "lab"),
+)
+_PACKAGES = sorted(
+    {*PROGRAMS.values(), *MODE_PROGRAMS["ipvs"].values(), *FILES.values()}
+    | {"crun", "e2fsprogs", "kmod", "python3-venv", "xfsprogs"}
+    # For the addons.
+    | {"libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics"}
+)
+
+# Packages that the image has are left alone: Docker's containerd would be removed for Debian's. The preset keeps the
+# daemons of new packages disabled.
+_PACKAGES_SCRIPT = """\
+if command -v apt-get >/dev/null; then
+    set --
+    for package in {packages}; do
+        case $package in containerd | runc) ! command -v "$package" >/dev/null || continue ;; esac
+        set -- "$@" "$package"
+    done
+    mkdir -p /etc/systemd/system-preset
+    echo 'disable *' >/etc/systemd/system-preset/00-steersman.preset
+    apt-get -q update
+    DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-remove --no-install-recommends "$@"
+    rm /etc/systemd/system-preset/00-steersman.preset
+    apt-get clean
+fi >&2
+"""
+_PYTHON_SCRIPT = """\
+for python in python3 python3.13 python3.12 python3.11 ""; do
+    [ -n "$python" ] || {{ echo "error: the image has no Python 3.11 or newer; choose a newer one" >&2; exit 1; }}
+    ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || break
+done
+"$python" -m venv --clear {home}
+{home}/bin/pip install --quiet --no-cache-dir --disable-pip-version-check {requirements}
+: >{home}/has-dependencies
+"""
+# `steer` appears last, so an interrupted copy is repeated.
+COPY_SCRIPT = f"""\
+set -e
+rm -rf {_CODE}
+mkdir {_CODE}
+base64 --decode | tar --extract --directory={_CODE}
+for packages in {HOME}/lib/python3*/site-packages; do echo {_CODE} >"$packages/steersman.pth"; done
+{HOME}/bin/python -m compileall -q -j 0 {_CODE}
+printf '#!{HOME}/bin/python\\nfrom steer.main import main\\nmain()\\n' >{STEER}.new
+chmod 755 {STEER}.new
+sync
+mv {STEER}.new {STEER}
+sync
+"""
+STATE_SCRIPT = f"if [ -e {STEER} ]; then echo complete; elif [ -e {HOME}/has-dependencies ]; then echo prepared; fi"
+
+
+def dependencies_script() -> str:
+    """Return the shell commands that install all but Steersman's own code. They need the package registries."""
+    pins = shlex.join(f"{name}=={version}" for name, version in sorted(_installed_requirements().items()))
+    return _PACKAGES_SCRIPT.format(packages=" ".join(_PACKAGES)) + _PYTHON_SCRIPT.format(home=HOME, requirements=pins)
+
+
+def _installed_requirements() -> dict[str, str]:
+    """Return the versions of the distributions that the services need here, directly or not."""
+    found: dict[str, str] = {}
+    waiting = ["steersman"]
+    while waiting:
+        owner = waiting.pop()
+        for requirement in importlib.metadata.requires(owner) or ():
+            extra = re.search(r"extra == ['\"](.*?)['\"]", requirement)
+            name = re.sub(r"[-_.]+", "-", re.split(r"[^-\w.]", requirement, maxsplit=1)[0]).lower()
+            if name in found or (extra and not (owner == "steersman" and extra[1] in _EXTRAS)):
+                continue
+            try:
+                found[name] = importlib.metadata.version(name)
+            except importlib.metadata.PackageNotFoundError:
+                # An extra that is not installed, or a requirement of another platform.
+                continue
+            waiting.append(name)
+    return found
+
+
+def code() -> str:
+    """Return a tar archive in base64 with Steersman's packages, and the metadata that has its version and commands."""
+
+    def for_root(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        if "__pycache__" in entry.name:
+            return None
+        entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "root", "root"
+        entry.mode = 0o755 if entry.isdir() else 0o644
+        return entry
+
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w", dereference=True) as tar:
+        for module in _MODULES:
+            spec = importlib.util.find_spec(module)
+            assert spec is not None and spec.submodule_search_locations
+            tar.add(next(iter(spec.submodule_search_locations)), module, filter=for_root)
+        for name in _DISTRIBUTIONS:
+            for file in importlib.metadata.files(name) or ():
+                if file.name in ("METADATA", "entry_points.txt") and file.parent.suffix == ".dist-info":
+                    tar.add(str(file.locate()), str(file), filter=for_root)
+    return base64.b64encode(archive.getvalue()).decode()
