@@ -41,6 +41,13 @@ def bit(text: str) -> int:
     return int(text)
 
 
+def device_name(text: str) -> str:
+    """Parse the name of a network device."""
+    if not re.fullmatch(r"\w[\w.-]{0,14}", text, re.ASCII):
+        raise argparse.ArgumentTypeError(f"{text!r} is not the name of a network device, such as steer0")
+    return text
+
+
 def parser() -> argparse.ArgumentParser:
     """Create the parser for netproxy's flags."""
     result = flags.parser(
@@ -87,6 +94,19 @@ def add_node_flags(node: argparse._ArgumentGroup) -> None:
         action=argparse.BooleanOptionalAction,
         default=True,
         help="enforce NetworkPolicies for the pods of this node, with nftables in every proxy mode",
+    )
+    node.add_argument(
+        "--open-firewall",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="let pod traffic through the node's firewall: iptables (Docker, ufw) and firewalld",
+    )
+    node.add_argument(
+        "--pod-bridge",
+        type=device_name,
+        default="steer0",
+        metavar="NAME",
+        help="bridge of the node's pods, from which the firewall accepts connections to the node",
     )
     node.add_argument(
         "--announce-load-balancers",
@@ -250,6 +270,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
         bind_address=given.bind_address,
         metrics_address=given.metrics_address,
         tls=flags.serving_tls(given),
+        pod_bridge=given.pod_bridge,
+        opens_firewall=given.open_firewall,
     )
     run(lambda stop: bootstrap.serve(settings, stop))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Coroutine, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -31,25 +31,32 @@ from netproxy.announcer.loop import announce, announce_by_bgp
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork
 from netproxy.health import HealthPorts
-from netproxy.host import addresses, modes, network, nftables, tunnel
+from netproxy.host import addresses, firewall, firewalld, kernel, modes, network, nftables, tunnel
+from netproxy.host.firewall import IptablesFirewall
+from netproxy.host.firewalld import Firewalld
 from netproxy.host.iptables import NoIptablesError
+from netproxy.host.kernel import KernelSettings
 from netproxy.host.modes import UnsupportedModeError
 from netproxy.host.pod_routes import Route
 from netproxy.host.subprocesses import ProgramError
+from netproxy.host_monitor import HostMonitor
 from netproxy.metrics import Metrics
 from netproxy.policy.enforcer import PolicyEnforcer
 from netproxy.policy.isolation import Isolation
 from netproxy.policy.nft_policies import table_input
 from netproxy.proxier import Proxier, SyncPeriods
 from netproxy.rpc.rules import SERVICE, RulesService
+from netproxy.rules import kernel_settings
 from netproxy.rules.compiler import Compiler
-from netproxy.rules.family import FAMILIES, Family
+from netproxy.rules.family import FAMILIES, IPV6, Family
 from netproxy.rules.options import Options
 
 log = structlog.get_logger(__name__)
 
 IPV6_ADDRESSES = Path("/proc/net/if_inet6")
 """Missing if the kernel has no IPv6."""
+SYSCTL_PERIOD_S = 1.0
+"""Reading sysctls costs next to nothing, and NetworkPolicies do not hold while one is wrong."""
 COLLECTOR = (50_000, 20, 100)
 """Thresholds of the garbage collector. Compiling thousands of Services creates few cycles and many objects."""
 
@@ -72,6 +79,8 @@ class NetproxySettings:
         bind_address: address of the gRPC server.
         metrics_address: address of the metrics server, or empty for none.
         tls: serving identity, or None for plain text on loopback.
+        pod_bridge: name of the bridge of the node's pods.
+        opens_firewall: whether to let pod traffic through the node's firewall.
     """
 
     config: Path | None
@@ -87,6 +96,8 @@ class NetproxySettings:
     bind_address: str
     metrics_address: str
     tls: TLSFiles | None
+    pod_bridge: str = "steer0"
+    opens_firewall: bool = True
 
 
 async def _no_routes(_family: Family, _desired: frozenset[Route], _own_network: str) -> frozenset[Route]:
@@ -104,22 +115,48 @@ def _informers(api: Api, clock: Clock) -> Informers:
     )
 
 
-def _further_loops(
-    settings: NetproxySettings, api: Api, informers: Informers, clock: Clock
-) -> Iterator[Coroutine[Any, Any, None]]:
-    """Yield what runs beside the sync loop: NetworkPolicies and load balancer addresses."""
-    name = settings.node_name
+def _enforcers(settings: NetproxySettings, api: Api, clock: Clock) -> Iterator[PolicyEnforcer]:
     if settings.network_policies:
         yield PolicyEnforcer(
             api,
-            name,
+            settings.node_name,
             clock,
             apply=nftables.apply,
             is_in_force=nftables.has_policies,
             families=[options.family for options in settings.options],
             has_ipv6=IPV6_ADDRESSES.exists(),
             check_s=settings.periods.canary_s,
-        ).run()
+        )
+
+
+def _kernel_monitor(settings: NetproxySettings, backends: Sequence[RuleBackend], clock: Clock) -> HostMonitor:
+    sysctls = [
+        sysctl
+        for options, backend in zip(settings.options, backends, strict=True)
+        for sysctl in kernel_settings.sysctls(backend.mode, options, network_policies=settings.network_policies)
+    ]
+    if settings.network_policies and IPV6_ADDRESSES.exists() and all(o.family is not IPV6 for o in settings.options):
+        sysctls.append(kernel_settings.link_local_filter())
+    if settings.announce_load_balancers and any(options.family is not IPV6 for options in settings.options):
+        sysctls += kernel_settings.ARP_SYSCTLS
+    return HostMonitor(KernelSettings(sysctls).ensure, clock, SYSCTL_PERIOD_S)
+
+
+def _firewall_monitors(settings: NetproxySettings, clock: Clock) -> Iterator[HostMonitor]:
+    if settings.opens_firewall:
+        yield HostMonitor(Firewalld(settings.pod_bridge).ensure, clock, settings.periods.canary_s)
+        for options in settings.options:
+            if options.pods:
+                yield HostMonitor(
+                    IptablesFirewall(options, settings.pod_bridge).ensure, clock, settings.periods.canary_s
+                )
+
+
+def _further_loops(
+    settings: NetproxySettings, api: Api, informers: Informers, clock: Clock
+) -> Iterator[Coroutine[Any, Any, None]]:
+    """Yield what runs beside the sync loop for the addresses of load balancers."""
+    name = settings.node_name
     if settings.announce_load_balancers:
         recorder = EventRecorder(api, "netproxy", host=name, clock=clock)
         yield recorder.run()
@@ -140,16 +177,24 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
     if settings.tls is None:
         require_loopback(settings.bind_address, "--bind-address")
         require_loopback(settings.metrics_address, "--metrics-address")
+    await kernel.load_modules(
+        kernel_settings.modules(settings.mode, settings.options[0], pod_routes=settings.pod_routes)
+    )
     try:
         settings, backends = await _select_modes(settings)
         context = load(settings.config)
         api = connect(context)
     except (NoIptablesError, UnsupportedModeError, ConfigError) as error:
         raise StartError(str(error)) from error
-    for options in settings.options:
-        network.enable_forwarding(options.family, localhost_node_ports=options.localhost_node_ports)
 
     registry, clock, health_ports = CollectorRegistry(), RealClock(), HealthPorts()
+    kernel_monitor = _kernel_monitor(settings, backends, clock)
+    await kernel_monitor.check()
+    monitors: list[HostMonitor | PolicyEnforcer] = [
+        kernel_monitor,
+        *_firewall_monitors(settings, clock),
+        *_enforcers(settings, api, clock),
+    ]
     services, slices, nodes = informers = _informers(api, clock)
     slices.on_change(ApiserverAddresses(api, context, settings.config).note)
     apply_routes = network.apply_routes if settings.pod_routes else _no_routes
@@ -173,7 +218,9 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
     callers = OPERATORS if settings.tls else None
     server = GrpcServer([RulesService(proxier).handler()], services=[SERVICE], callers=callers)
     server.listen(settings.bind_address, settings.tls)
-    metrics_servers = _serve_metrics(settings, registry, proxier)
+    metrics_servers = _serve_metrics(
+        settings, registry, proxier, lambda: [line for each in monitors for line in each.problems]
+    )
     await server.start()
     log.info("netproxy started", node=settings.node_name, mode=proxier.mode)
 
@@ -185,6 +232,7 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
                 stop,
                 *(informer.run() for informer in informers),
                 proxier.run(),
+                *(each.run() for each in monitors),
                 *_further_loops(settings, api, informers, clock),
             )
         finally:
@@ -213,9 +261,15 @@ async def _select_modes(settings: NetproxySettings) -> tuple[NetproxySettings, l
     return replace(settings, options=usable), backends
 
 
-def _serve_metrics(settings: NetproxySettings, registry: CollectorRegistry, proxier: Proxier) -> list[MetricsServer]:
-    """Serve metrics, and kube-proxy's paths for its mode and health; these in plain text on loopback too."""
-    extra = {"/proxyMode": lambda: proxier.mode, "/healthz": lambda: "ok" if proxier.status.generation else "starting"}
+def _serve_metrics(
+    settings: NetproxySettings, registry: CollectorRegistry, proxier: Proxier, problems: Callable[[], Sequence[str]]
+) -> list[MetricsServer]:
+    """Serve metrics, and the pages for mode, health and problems; these in plain text on loopback too."""
+    extra = {
+        "/proxyMode": lambda: proxier.mode,
+        "/healthz": lambda: "ok" if proxier.status.generation else "starting",
+        "/problems": lambda: "\n".join(problems()),
+    }
     try:
         metrics = MetricsServer.start(settings.metrics_address, settings.tls, registry, extra=extra)
     except OSError as error:
@@ -263,7 +317,7 @@ async def _obsolete(settings: NetproxySettings, backends: Sequence[RuleBackend])
 
 
 async def clean_up(iptables_prefix: str) -> None:
-    """Remove the rules of all proxy modes, and all routes. Idempotent.
+    """Remove the rules of all proxy modes, those in the firewall, and all routes. Idempotent.
 
     Raises:
         StartError: a program failed, or permission is missing.
@@ -280,6 +334,8 @@ async def clean_up(iptables_prefix: str) -> None:
                 await addresses.release(address, await addresses.device_with(address))
             await network.apply_routes(family, frozenset())
             await tunnel.remove(family)
-    except (NoIptablesError, ProgramError) as error:
+            await firewall.remove(family)
+        await firewalld.remove()
+    except (NoIptablesError, ProgramError, OSError) as error:
         raise StartError(f"cannot clean up: {error}") from error
     log.info("rules and routes removed")

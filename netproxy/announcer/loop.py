@@ -19,7 +19,7 @@ from netproxy.announcer.arp import ArpSocket
 from netproxy.announcer.bgp import Announcement, BgpAnnouncer
 from netproxy.announcer.candidates import Candidacy, balanced_addresses, candidacies, ready_nodes
 from netproxy.announcer.ndp import NdpSocket
-from netproxy.host import addresses, network
+from netproxy.host import addresses
 from netproxy.host.subprocesses import ProgramError
 from netproxy.rules.arguments import AddressArgument
 from netproxy.rules.family import IPV4, Family
@@ -59,10 +59,6 @@ async def announce(
     nodes.on_change(forget)
     for informer in (services, slices, nodes):
         await informer.synced()
-    if family is IPV4:
-        # Otherwise every node answers for the addresses of Services that it has on other devices.
-        network.sysctl("net.ipv4.conf.all.arp_ignore", "1")
-        network.sysctl("net.ipv4.conf.all.arp_announce", "2")
     while True:
         try:
             own = _own_address(nodes, node_name, family)

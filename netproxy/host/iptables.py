@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from pathlib import Path
 
 import structlog
 from typing_extensions import override
@@ -25,7 +26,8 @@ from netproxy.rules.virtual_services import VirtualServices
 
 log = structlog.get_logger(__name__)
 
-CANDIDATES = ("iptables", "iptables-nft", "iptables-legacy")
+LEGACY = "iptables-legacy"
+CANDIDATES = ("iptables", "iptables-nft", LEGACY)
 LOCK_WAIT_S = 5
 RESTORE_MAX_S = 1800.0
 """Time for one update. iptables over nftables needs half a minute for 2,000 Services, and four times that for twice as
@@ -84,7 +86,15 @@ class Iptables:
         Raises:
             CommandError: `iptables-save` failed.
         """
-        return {table: parse(await subprocesses.run([f"{self._program}-save", "-t", table])) for table in TABLES}
+        return {table: parse(await self.save(table)) for table in TABLES}
+
+    async def save(self, table: str) -> str:
+        """Return a table as `iptables-save` prints it.
+
+        Raises:
+            ProgramError: `iptables-save` failed.
+        """
+        return await subprocesses.run([f"{self._program}-save", "-t", table])
 
     async def has_rules_in(self, chain: str) -> bool:
         """Return whether a chain has rules in every table. This is much cheaper than `read`.
@@ -102,6 +112,14 @@ class Iptables:
             if f"-A {chain} " not in listing:
                 return False
         return True
+
+
+def has_legacy_tables(family: Family) -> bool:
+    """Return whether iptables-legacy is in use. Reading its tables creates them, and iptables-nft warns of them."""
+    try:
+        return bool(Path(f"/proc/net/{family.nft}_tables_names").read_text())
+    except OSError:
+        return False
 
 
 async def detect(prefix: str, family: Family = IPV4) -> Iptables:
@@ -123,6 +141,8 @@ async def variants(prefix: str, family: Family = IPV4) -> tuple[list[tuple[Iptab
     failures: dict[str, str] = {}
     working: list[tuple[Iptables, int]] = []
     for candidate in CANDIDATES if prefix == "auto" else (prefix,):
+        if candidate == LEGACY and working and not has_legacy_tables(family):
+            continue
         iptables = Iptables(candidate, family)
         try:
             found = await iptables.read()

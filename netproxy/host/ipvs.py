@@ -15,6 +15,7 @@ from netproxy.host.iptables import InstalledRules, Iptables
 from netproxy.host.subprocesses import ProgramError
 from netproxy.rules.arguments import AddressSet
 from netproxy.rules.family import Family
+from netproxy.rules.kernel_settings import IPVS_SYSCTLS
 from netproxy.rules.modes.ipvs_rules import IpvsCompiler, IpvsRules
 from netproxy.rules.modes.ipvs_table import (
     DEVICE,
@@ -37,12 +38,7 @@ PROBE_DEVICE = "kube-ipvs-probe"
 SERVERS = Path("/proc/net/ip_vs")
 HEADER_LINES = 3
 LINES_MAX = 5000
-SYSCTLS = {
-    # Without connection tracking, connections through IPVS cannot be masqueraded.
-    "net.ipv4.vs.conntrack": "1",
-    "net.ipv4.vs.expire_nodest_conn": "1",
-    "net.ipv4.vs.expire_quiescent_template": "1",
-}
+SYSCTLS = {each.name: each.value for each in IPVS_SYSCTLS}
 
 
 class IpvsBackend(RuleBackend):

@@ -14,7 +14,9 @@ from netproxy.host import subprocesses, tunnel
 from netproxy.host.conntrack import FlowFilter
 from netproxy.host.pod_routes import Route, route_commands
 from netproxy.host.subprocesses import ProgramError
+from netproxy.rules import kernel_settings
 from netproxy.rules.family import IPV6, Family
+from netproxy.rules.options import Options
 
 log = structlog.get_logger(__name__)
 
@@ -119,25 +121,22 @@ def announced_uplinks(routes: Path = IPV6_ROUTES) -> set[str]:
     return {entry[9] for entry in entries if int(entry[8], 16) & ANNOUNCED_DEFAULT == ANNOUNCED_DEFAULT}
 
 
+def keep_announced_routes(*, root: Path = SYSCTL_ROOT, routes: Path = IPV6_ROUTES) -> None:
+    """Let uplinks accept router advertisements while they forward. Call it before IPv6 forwarding is enabled."""
+    # A device that forwards ignores the router's announcements by default, and so would lose its default route.
+    # On other devices, such as bridges, a container could announce itself as the router.
+    for device in announced_uplinks(routes):
+        path = root / "net/ipv6/conf" / device / "accept_ra"
+        if path.read_text().strip() == "1":
+            _write(path, "2")
+
+
 def enable_forwarding(
     family: Family, *, localhost_node_ports: bool, root: Path = SYSCTL_ROOT, routes: Path = IPV6_ROUTES
 ) -> None:
-    """Enable forwarding between pods, bridges and other nodes in an IP family."""
+    """Enable forwarding between pods, bridges and other nodes in an IP family, once and without loading modules."""
     if family is IPV6:
-        # A device that forwards ignores the router's announcements by default, and so would lose its default route.
-        # On other devices, such as bridges, a container could announce itself as the router.
-        for device in announced_uplinks(routes):
-            path = root / "net/ipv6/conf" / device / "accept_ra"
-            if path.read_text().strip() == "1":
-                _write(path, "2")
-        sysctl("net.ipv6.conf.all.forwarding", "1", root=root)
-    else:
-        sysctl("net.ipv4.ip_forward", "1", root=root)
-        if localhost_node_ports:
-            sysctl("net.ipv4.conf.all.route_localnet", "1", root=root)
-    # Replies between pods on the same bridge must pass conntrack, or they arrive with the endpoint's address.
-    name = "bridge-nf-call-ip6tables" if family is IPV6 else "bridge-nf-call-iptables"
-    if (root / "net/bridge" / name).exists():
-        sysctl(f"net.bridge.{name}", "1", root=root)
-    else:
-        log.warning("bridged traffic bypasses iptables", reason="kernel module br_netfilter missing")
+        keep_announced_routes(root=root, routes=routes)
+    options = Options("", family=family, localhost_node_ports=localhost_node_ports)
+    for each in kernel_settings.sysctls("iptables", options, network_policies=False):
+        sysctl(each.name, each.value, root=root)

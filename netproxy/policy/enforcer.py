@@ -21,9 +21,15 @@ from netproxy.rules.family import FAMILIES, IPV6, Family
 
 log = structlog.get_logger(__name__)
 
+FAILURES_TOLERATED = 2
+
 
 class PolicyEnforcer:
-    """Keeps the rules of one node in sync with the cluster's policies, pods and namespaces."""
+    """Keeps the rules of one node in sync with the cluster's policies, pods and namespaces.
+
+    Attributes:
+        problems: why the policies of this node's pods are not in force; empty if they are.
+    """
 
     def __init__(
         self,
@@ -63,6 +69,7 @@ class PolicyEnforcer:
         self._policies.on_change(lambda _old, _new: self._changed.set())
         self._namespaces.on_change(lambda _old, _new: self._changed.set())
         self._pods.on_change(self._pod_changed)
+        self.problems: Sequence[str] = ()
         self._installed = ""
         self._isolating: set[Family] = set()
         """IP families for which the kernel must have rules, because policies isolate pods of this node."""
@@ -84,18 +91,22 @@ class PolicyEnforcer:
             group.create_task(self._namespaces.run())
             await asyncio.gather(self._pods.synced(), self._namespaces.synced())
             backoff = Backoff(base_s=0.2, limit_s=10.0)
+            failures = 0
             while True:
                 self._changed.clear()
                 start = self._clock.monotonic()
                 try:
                     await self._sync()
                     backoff.reset()
+                    failures, self.problems = 0, ()
                     # Large policies take seconds to compile, and the rules of Services must not wait all the time.
                     await self._clock.sleep(self._clock.monotonic() - start)
                     await self._wait()
                 except ProgramError as error:
                     pause_s = backoff.next_s()
                     log.error("cannot enforce NetworkPolicies", error=str(error), retry_in_s=round(pause_s, 2))
+                    failures += 1
+                    self.problems = [_problem(error)] if failures > FAILURES_TOLERATED and self._isolating else ()
                     await self._clock.sleep(pause_s)
 
     async def _wait(self) -> None:
@@ -137,6 +148,11 @@ class PolicyEnforcer:
             ingress=sum(len(each.ingress) for each in found.values()),
             egress=sum(len(each.egress) for each in found.values()),
         )
+
+
+def _problem(error: ProgramError) -> str:
+    cause = str(error).splitlines()[0]
+    return f"NetworkPolicies are not enforced: {cause}; install nftables and the modules of the running kernel"
 
 
 def _relevant_fields(pod: Pod) -> tuple[object, ...]:

@@ -13,17 +13,19 @@ import sys
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
 from steersman.manifests import codec
+from steersman.server import logs
 
-from netproxy.host import network
 from netproxy.host.iptables import Iptables
 from netproxy.host.ipvs import IpvsBackend
-from netproxy.rules.family import IPV4
+from netproxy.host.kernel import KernelSettings
+from netproxy.rules import kernel_settings
 from netproxy.rules.options import IpvsScheduler, Options
 from tests.netproxy.cluster_objects import Compiler
 
 
 async def main() -> None:
-    network.enable_forwarding(IPV4, localhost_node_ports=False)
+    logs.configure("netproxy", level="warning")
+    assert not await KernelSettings(kernel_settings.sysctls("ipvs", Options("n1"), network_policies=False)).ensure()
     compiler = Compiler("n1")
     backends: dict[str, IpvsBackend] = {}
     print("ready", flush=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 import subprocess
@@ -96,7 +97,7 @@ IPVS = Mode("ipvs", "ipvsadm", "iptables-legacy")
 USERSPACE = Mode("userspace", "")
 # The rules are those of iptables-nft, read by an older part of the kernel.
 _PARAMETERS = [IPTABLES[0], pytest.param(IPTABLES[1], marks=pytest.mark.long), NFTABLES]
-if Path("/proc/net/ip_vs").exists():
+if Path("/proc/net/ip_vs").exists() or os.environ.get("STEER_TEST_IPVS"):
     # Most kernels of build machines have no IPVS: test_ipvs.py runs these tests in a virtual machine.
     _PARAMETERS.append(IPVS)
 

@@ -151,8 +151,8 @@ class World:
         self.switch = Host(self, "sw")
         self.switch.run("ip link add br0 type bridge")
         self.switch.run("ip link set br0 up")
-        # The host's iptables rules must not filter frames on the switch.
-        self.switch.run("sysctl -qw net.bridge.bridge-nf-call-iptables=0")
+        # The host's iptables rules must not filter frames on the switch. Without br_netfilter there is no such sysctl.
+        self.switch.run("sysctl -qew net.bridge.bridge-nf-call-iptables=0")
 
     def _veth(self, one: Host, one_name: str, other: Host, other_name: str) -> None:
         self._links += 1

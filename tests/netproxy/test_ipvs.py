@@ -128,10 +128,8 @@ def run_in_machine(folder: Path, timeout_s: float, *arguments: str) -> str:
     """Run pytest in a virtual machine with IPVS; return its output."""
     machine = Machine(folder / "machine", memory_mib=1024)
     pytest_command = f"{sys.executable} -m pytest -p no:cacheprovider -p no:xdist --basetemp=/run/tests --color=no"
-    # Nothing loads br_netfilter by itself.
-    modules = "/run/kernel/modprobe br_netfilter && ipvsadm --list >/dev/null"
     # Messages of the kernel would stand in the middle of pytest's.
-    script = f'{modules} && echo 1 >/proc/sys/kernel/printk && exec {pytest_command} "$@"'
+    script = f'echo 1 >/proc/sys/kernel/printk && STEER_TEST_IPVS=1 exec {pytest_command} "$@"'
     try:
         machine.switch_on(["sh", "-c", script, "sh", *arguments], {"HOME": "/run", "TMPDIR": "/run"}, ROOT)
         machine.wait_until_off(timeout_s)
