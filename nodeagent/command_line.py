@@ -262,6 +262,12 @@ def _add_runtime_flags(group: argparse._ArgumentGroup) -> None:
     )
 
 
+def _optional_address(text: str) -> str:
+    if text and not text.rpartition(":")[2].isdigit():
+        raise argparse.ArgumentTypeError(f"invalid address {text!r}; expected e.g. 127.0.0.1:10249")
+    return text
+
+
 def _add_network_flags(group: argparse._ArgumentGroup) -> None:
     group.add_argument(
         "--cni-conf-dir",
@@ -284,6 +290,13 @@ def _add_network_flags(group: argparse._ArgumentGroup) -> None:
         default=0,
         metavar="BYTES",
         help="MTU of the pods' interfaces; 0: the kernel's default",
+    )
+    group.add_argument(
+        "--netproxy-address",
+        type=_optional_address,
+        default="127.0.0.1:10249",
+        metavar="HOST:PORT",
+        help="where netproxy serves /problems, which make the node not ready; empty: do not ask",
     )
     group.add_argument(
         "--cluster-dns",
@@ -465,6 +478,7 @@ def agent_config(arguments: argparse.Namespace) -> AgentConfig:
         cluster_dns=arguments.cluster_dns,
         cluster_domain=arguments.cluster_domain,
         resolv_conf=arguments.resolv_conf,
+        netproxy_address="" if arguments.standalone else arguments.netproxy_address,
         port=port,
         shutdown_file=arguments.shutdown_file,
         shutdown_grace_s=arguments.shutdown_grace_period,

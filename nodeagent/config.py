@@ -64,6 +64,7 @@ class AgentConfig:
         log_archive_bytes_max: maximum size of the archive of logs; 0: older logs are deleted.
         log_archive_age_max_s: how long the archive keeps a log after its last line.
         log_export_url: collector of OpenTelemetry that gets all lines; empty: none.
+        netproxy_address: "host:port" of netproxy's page /problems, which makes the node not ready; empty: not asked.
     """
 
     node_name: str
@@ -116,3 +117,4 @@ class AgentConfig:
     log_archive_bytes_max: int = 1024**3
     log_archive_age_max_s: float = 7 * 86400.0
     log_export_url: str = ""
+    netproxy_address: str = ""

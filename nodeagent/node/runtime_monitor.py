@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import structlog
 from steersman.clock import Clock
@@ -13,6 +13,7 @@ from nodeagent.config import AgentConfig
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError
 from nodeagent.network import cni
+from nodeagent.network.proxy_problems import ProxyProblems
 from nodeagent.node.conditions import NO_POD_CIDR
 
 log = structlog.get_logger(__name__)
@@ -44,15 +45,18 @@ class RuntimeMonitor:
 
     Attributes:
         network_ready: set while pods can get a network.
+        has_proxy_problems: whether netproxy alone keeps the network from being ready.
     """
 
     def __init__(self, runtime: RuntimeService, config: AgentConfig, clock: Clock) -> None:
         self._runtime = runtime
         self._config = config
         self._clock = clock
+        self._proxy = ProxyProblems(config.netproxy_address)
         self._seen_at = float("-inf")
         self._network_settles_at = float("-inf")
         self.network_ready = asyncio.Event()
+        self.has_proxy_problems = False
 
     def configure_network(self, cidrs: Sequence[str]) -> None:
         """Write the network configuration for the pod CIDRs of this node, if there are any."""
@@ -81,6 +85,9 @@ class RuntimeMonitor:
             is_down = self._clock.monotonic() - self._seen_at > self._config.runtime_grace_s
             problem = f"container runtime is down: {error.message}" if is_down else ""
             state = RuntimeState(problem=problem, network_problem="" if cidrs else NO_NETWORK)
+        self.has_proxy_problems = False
+        if not state.network_problem and (lost := await self._proxy.read()):
+            state, self.has_proxy_problems = replace(state, network_problem=f"netproxy: {lost}"), True
         if state.network_problem:
             self.network_ready.clear()
         elif not state.problem:

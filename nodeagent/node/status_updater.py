@@ -28,6 +28,7 @@ log = structlog.get_logger(__name__)
 
 IMAGES_MAX = 50
 NETWORK_POLL_S = 0.1
+PROXY_POLL_S = 2.0
 
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 OS_LABEL = "kubernetes.io/os"
@@ -204,7 +205,7 @@ class NodeStatusUpdater:
                 self._monitor.configure_network(self.pod_cidrs())
                 if not await self._report():
                     # The runtime takes a moment to read its network configuration.
-                    wait_s = min(wait_s, NETWORK_POLL_S)
+                    wait_s = min(wait_s, PROXY_POLL_S if self._monitor.has_proxy_problems else NETWORK_POLL_S)
             except (Conflict, AlreadyExists):
                 wait_s = 0.1
             except NotFound:

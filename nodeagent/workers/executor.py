@@ -22,6 +22,7 @@ from nodeagent.cri.runtime import PodIdentity, RuntimeService
 from nodeagent.devices.manager import DeviceManager
 from nodeagent.errors import ContainerStartError, ImageError, RuntimeFailedError, VolumeError
 from nodeagent.log_archive.archive import LogArchive
+from nodeagent.network import node_resolver
 from nodeagent.node.cgroups import Cgroups
 from nodeagent.paths import NodePaths
 from nodeagent.pod import resources, signals
@@ -102,7 +103,6 @@ class Executor:
         self.volumes = VolumeManager(self._folders)
         self._image_volumes = ImageVolumes(config.runtime_endpoint, self._folders)
         self.cgroups = Cgroups(config.cgroup_root, pod_pids_max=config.pod_pids_max)
-        self._resolver: tuple[float, dns.ResolverConfig] | None = None
 
     @property
     def allocatable(self) -> Mapping[str, Decimal]:
@@ -130,23 +130,13 @@ class Executor:
             node=self._facts(pod_ips),
         )
 
-    def _node_resolver(self) -> dns.ResolverConfig:
-        """Return the node's resolver configuration; reload it when its file changed."""
-        path = self._config.resolv_conf
-        try:
-            changed = path.stat().st_mtime
-            if self._resolver is None or self._resolver[0] != changed:
-                self._resolver = (changed, dns.parse(path.read_text()))
-        except OSError:
-            return dns.ResolverConfig()
-        return self._resolver[1]
-
     def _place(self, pod: Pod) -> SandboxInputs:
         metadata = pod.metadata
-        node_resolver = self._node_resolver()
-        resolver = dns.resolver_of(pod, node_resolver, self._config.cluster_dns, self._config.cluster_domain)
+        own = node_resolver.read(self._config.resolv_conf)
+        inherited = own if pod.spec.host_network else node_resolver.for_pod_network(own, self._config.cluster_dns)
+        resolver = dns.resolver_of(pod, inherited, self._config.cluster_dns, self._config.cluster_domain)
         # None makes the runtime copy /etc/resolv.conf, including lines that are not parsed here.
-        copied = resolver == node_resolver and self._config.resolv_conf == DEFAULT_RESOLV_CONF
+        copied = resolver == own and self._config.resolv_conf == DEFAULT_RESOLV_CONF
         return SandboxInputs(
             cgroup_parent=self.cgroups.parent_of(metadata.uid, resources.qos_class(pod)),
             log_directory=str(self._folders.logs(metadata.namespace, metadata.name, metadata.uid)),

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from ipaddress import ip_address
 
 from steersman.core.v1.pod_pb2 import Pod
 
@@ -37,6 +38,30 @@ def parse(text: str) -> ResolverConfig:
             case ["options", *given]:
                 options += given
     return ResolverConfig(servers, searches, options)
+
+
+def without_loopback(
+    node: ResolverConfig, upstreams: Iterable[ResolverConfig], cluster_dns: Sequence[str]
+) -> ResolverConfig:
+    """Return the node's configuration without loopback servers, which in a pod would be the pod itself.
+
+    Args:
+        node: the node's configuration.
+        upstreams: configurations of local caches. The first with other servers is used if the node has none.
+        cluster_dns: the last resort. It runs in the node's network, and forwards to the loopback servers.
+    """
+    if not any(map(_is_loopback, node.servers)):
+        return node
+    usable = ([each for each in config.servers if not _is_loopback(each)] for config in (node, *upstreams))
+    return replace(node, servers=next(filter(None, usable), list(cluster_dns)))
+
+
+def _is_loopback(server: str) -> bool:
+    try:
+        address = ip_address(server)
+    except ValueError:
+        return False
+    return address.is_loopback or address.is_unspecified
 
 
 def needs_cluster_dns(pod: Pod) -> bool:
