@@ -12,6 +12,8 @@ from steersman.server import flags, logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
 
+from addons.dns.resolv_conf import resolvers_in
+
 # Link-local: the same on every node, and no query leaves it.
 ADDRESS = "169.254.20.10"
 
@@ -19,15 +21,6 @@ EXAMPLES = """\
   python -m addons.dns --node-name n1 --config n1.config
   dig @169.254.20.10 web.default.svc.cluster.local
 """
-
-
-def resolvers_in(path: Path) -> list[str]:
-    """Return the name servers in a resolv.conf; none if there is no such file."""
-    try:
-        lines = [line.split() for line in path.read_text().splitlines()]
-    except OSError:
-        return []
-    return [words[1] for words in lines if len(words) > 1 and words[0] == "nameserver"]
 
 
 def _address(text: str) -> str:
@@ -54,7 +47,7 @@ def parser() -> argparse.ArgumentParser:
         type=Path,
         default=Path("/etc/resolv.conf"),
         metavar="FILE",
-        help="file with the resolvers for names outside the cluster",
+        help="file with the resolvers for names outside the cluster; changes apply within a second",
     )
     return result
 
@@ -74,6 +67,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         port=given.port,
         domain=given.cluster_domain,
         resolvers=[each for each in resolvers_in(given.resolv_conf) if each != given.address],
+        resolv_conf=given.resolv_conf,
     )
     run(lambda stop: bootstrap.serve(settings, stop))
 

@@ -16,7 +16,7 @@ from steersman.server.apiserver_addresses import ApiserverAddresses
 from steersman.server.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
 from steersman.server.run import StartError
 
-from addons.dns import interface
+from addons.dns import interface, resolv_conf
 from addons.dns.forwarder import Forwarder
 from addons.dns.records import ClusterRecords
 from addons.dns.resolver import Resolver
@@ -37,6 +37,7 @@ class DnsSettings:
         port: port to listen on.
         domain: the cluster's domain.
         resolvers: addresses of other resolvers, for names outside the cluster.
+        resolv_conf: file whose name servers replace them whenever it changes; None: they are fixed.
     """
 
     config: Path | None
@@ -45,6 +46,7 @@ class DnsSettings:
     port: int
     domain: str
     resolvers: Sequence[str]
+    resolv_conf: Path | None = None
 
 
 async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
@@ -68,11 +70,15 @@ async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
         informers[1].on_change(ApiserverAddresses(api, context, settings.config).note)
         zone = Zone(settings.domain)
         records = ClusterRecords(zone, *informers)
-        server = DnsServer(Resolver(zone, Forwarder(settings.resolvers, clock), records.namespace_of))
+        forwarder = Forwarder(settings.resolvers, clock)
+        server = DnsServer(Resolver(zone, forwarder, records.namespace_of))
         identity = identity_file(context.certificate, context.key)
         managers = [CertificateManager(api, clock, identity, API_CLIENT)] if identity is not None else []
         async with asyncio.TaskGroup() as group, renewing(*managers):
             tasks = [group.create_task(informer.run()) for informer in informers]
+            if settings.resolv_conf is not None:
+                following = resolv_conf.follow(settings.resolv_conf, settings.address, forwarder.use, clock)
+                tasks.append(group.create_task(following))
             for informer in informers:
                 await informer.synced()
             # Not before all records are known: a missing name would be cached by clients.

@@ -56,6 +56,13 @@ class Forwarder:
         self._cache: OrderedDict[Question, tuple[float, Foreign]] = OrderedDict()
         self._running: dict[Question, asyncio.Task[Foreign]] = {}
 
+    def use(self, servers: Sequence[str]) -> None:
+        """Ask these servers from now on. Other servers may have other answers, so a change empties the cache."""
+        if list(servers) != list(self._servers):
+            log.info("resolvers changed", resolvers=servers)
+            self._servers = servers
+            self._cache.clear()
+
     async def ask(self, name: str, kind: int) -> tuple[Foreign, int]:
         """Return the answer and its age in seconds.
 

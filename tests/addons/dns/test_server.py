@@ -7,15 +7,18 @@ import random
 import socket
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from pathlib import Path
 
 from dnslib import QTYPE, RR, A, DNSRecord
 from steersman.clock import RealClock
 
+from addons.dns import resolv_conf
 from addons.dns.forwarder import Forwarder
 from addons.dns.resolver import Resolver
 from addons.dns.server import DnsServer
 from addons.dns.zone import AAAA, ResourceRecord, Zone
 from addons.dns.zone import A as ADDRESS
+from tests.support.eventually import eventually
 
 HOST = "127.0.0.1"
 MANY = 200
@@ -95,6 +98,30 @@ async def test_cluster_names_and_others_are_resolved() -> None:
             assert addresses(found) == ["www.example.", "192.0.2.1"]
             assert (await ask(port, "missing.example")).header.rcode == 3
         assert sorted(upstream.asked) == ["missing.example.", "www.example."], "answers are cached"
+
+
+async def test_a_changed_resolv_conf_is_followed(tmp_path: Path) -> None:
+    loop, clock, path = asyncio.get_running_loop(), RealClock(), tmp_path / "resolv.conf"
+    old, first = await loop.create_datagram_endpoint(Upstream, local_addr=(HOST, 0))
+    port = old.get_extra_info("sockname")[1]
+    new, second = await loop.create_datagram_endpoint(Upstream, local_addr=("127.0.0.53", port))
+    forwarder = Forwarder([HOST], clock, port=port)
+    path.write_text(f"nameserver {HOST}\n")
+    following = asyncio.create_task(resolv_conf.follow(path, "169.254.20.10", forwarder.use, clock))
+
+    async def second_is_asked() -> bool:
+        await forwarder.ask("www.example", ADDRESS)
+        return bool(second.asked)
+
+    try:
+        assert not await second_is_asked()
+        path.write_text("nameserver 127.0.0.53\n")
+        await eventually(second_is_asked)
+        assert first.asked == ["www.example."]
+    finally:
+        following.cancel()
+        old.close()
+        new.close()
 
 
 async def test_large_answers_come_over_tcp() -> None:
