@@ -25,12 +25,13 @@ from lab.machines.launcher import Order
 # machines. /etc/resolv.conf and /etc/hosts are bound, and so follow changes. The runtime notes the network of each
 # sandbox below /var/lib/cni, whatever its own folder is: what is there goes with the machine. Where the computer has
 # both versions of cgroups, the machine sees the older one alone, since crun refuses a mixture. Even an empty folder
-# named "unified" is one.
+# named "unified" is one. With systemd-resolved, /etc/resolv.conf is a link into the computer's /run. Mounts are cut off
+# from the computer's first, and then shared, as systemd does, so that `mountPropagation` works within the machine.
 _BOOT = """\
 set -e
 mount --make-rprivate /
 mount -t proc proc /proc
-[ $# != 0 ] || exit 0
+[ $# != 0 ] || exec mount --make-rshared /
 if mountpoint -q /sys/fs/cgroup/unified; then
     mount -t tmpfs -o mode=0755 tmpfs /mnt
     for each in /sys/fs/cgroup/*; do
@@ -42,10 +43,13 @@ if mountpoint -q /sys/fs/cgroup/unified; then
 fi
 hostname "$1"
 mount -t tmpfs -o mode=0755 tmpfs /run
-mount --bind "$2/resolv.conf" /etc/resolv.conf
+resolver=$(realpath -m /etc/resolv.conf)
+case $resolver in /run/*) mkdir -p "${resolver%/*}" && : >"$resolver" ;; esac
+[ ! -e "$resolver" ] || mount --bind "$2/resolv.conf" "$resolver"
 mount --bind "$2/hosts" /etc/hosts
 mkdir -p /var/lib/cni "$2/cni-cache"
 mount --bind "$2/cni-cache" /var/lib/cni
+mount --make-rshared /
 """
 CGROUPS = Path("/sys/fs/cgroup")
 
