@@ -4,6 +4,8 @@
     startup.py, services/  command lines of the services, and what keeps them running: systemd or supervisor
     runtime/               the container runtime of a node, its images and registries
     requirements.py        what a computer must have
+    doctor/                the checks of `steer doctor` and of the preflight
+    deadline.py            deadlines that follow the progress of a slow machine
     certificates.py        CAs, identities and client configurations
     settings.py, lock.py   its settings, and one command at a time that changes them
     restart.py, reset.py, backup.py

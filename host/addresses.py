@@ -33,3 +33,12 @@ def main_address() -> str:
         if device.get("ifname") in devices or not devices
     ]
     return str(found[0]) if (devices and found) or len(found) == 1 else ""
+
+
+def is_own(address: str) -> bool:
+    """Return whether a device of this computer has an IPv4 address; True if that cannot be told."""
+    try:
+        shown = json.loads(run("ip", "-4", "-json", "address", "show") or "[]")
+    except (CommandFailed, ValueError):
+        return True
+    return any(each.get("local") == address for device in shown for each in device.get("addr_info", ()))

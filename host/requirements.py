@@ -6,10 +6,11 @@ import errno
 import os
 import shutil
 import socket
-import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from host.doctor import kernel
+from host.runtime.containerd import CNI_PLUGINS, cni_directory
 from host.subprocesses import CommandFailed, run
 
 # Programs and the Debian packages that have them.
@@ -23,14 +24,13 @@ PROGRAMS = {
     "containerd-shim-runc-v2": "containerd",
     "ctr": "containerd",
     "runc": "runc",
+    "iptables": "iptables",
     "iptables-restore": "iptables",
     "conntrack": "conntrack",
     "nft": "nftables",
 }
 FILES = {
-    Path("/usr/lib/cni/bridge"): "containernetworking-plugins",
-    Path("/usr/lib/cni/host-local"): "containernetworking-plugins",
-    Path("/usr/lib/cni/portmap"): "containernetworking-plugins",
+    **{cni_directory() / name: "containernetworking-plugins" for name in CNI_PLUGINS},
     Path("/bin/busybox"): "busybox-static",
     Path("/usr/bin/catatonit"): "catatonit",
 }
@@ -82,13 +82,14 @@ def missing_programs(programs: Mapping[str, str], files: Mapping[Path, str]) -> 
 
 def missing_kernel_features(trials: Iterable[Trial]) -> list[str]:
     """Return what the kernel lacks for containers, and for the commands that are tried."""
-    missing: list[str] = []
-    filesystems = Path("/proc/filesystems").read_text().split()
-    if "overlay" not in filesystems and subprocess.run(["modprobe", "overlay"], capture_output=True).returncode:
-        missing.append("overlay file systems in the kernel")
-    cgroups = Path("/sys/fs/cgroup")
-    if not cgroups.is_dir() or not any(cgroups.iterdir()):
-        missing.append("control groups, mounted at /sys/fs/cgroup")
+    missing = ["overlay file systems in the kernel"] if kernel.why_unavailable("overlay") else []
+    missing += ["control groups, mounted at /sys/fs/cgroup"] if kernel.missing_controllers() else []
+    return missing + failed_trials(trials)
+
+
+def failed_trials(trials: Iterable[Trial]) -> list[str]:
+    """Return the features whose commands fail."""
+    missing = []
     for command, what in trials:
         try:
             run(*command)

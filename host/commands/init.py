@@ -188,7 +188,7 @@ def _settings(
     known: MachineSettings | None, name: str | None, address: str | None, cluster: dict[str, Any]
 ) -> MachineSettings:
     """Return the settings of this machine: what it has, or what the flags say."""
-    from host import addresses
+    from host import address_change, addresses
     from host.commands.preflight import machine_address, machine_name
     from host.settings import ClusterSettings, MachineSettings
 
@@ -202,6 +202,8 @@ def _settings(
         wanted = replace(
             known, name=name or known.name, address=address or known.address, cluster=replace(known.cluster, **cluster)
         )
+        if problem := address_change.describe(known):
+            raise CommandError(problem)
         if wanted != known:
             raise CommandError(
                 f"this machine is a control plane of the cluster {known.cluster.name!r}, and keeps its settings; "

@@ -64,6 +64,7 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
                     joining.inquire(chosen.servers, parsed, chosen.name, now, is_known=known is not None)
                 )
             preflight.check_cluster_networks(chosen.address, invitation.cluster)
+            preflight.check_proxy_mode(invitation.cluster.proxy_mode)
             if invitation.keys and known is None:
                 preflight.check_addons(chosen.address, invitation.addons)
             joining.join(chosen, invitation, parsed, progress, runner, now)

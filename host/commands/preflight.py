@@ -6,13 +6,16 @@ import ipaddress
 import re
 import socket
 from collections.abc import Sequence
+from dataclasses import replace
 
 from steer.errors import CommandError
 from steersman.rules.reserved_names import is_reserved
 
 from host import requirements
 from host.addons import catalog
-from host.requirements import FILES, KERNEL_TRIALS, MODE_PROGRAMS, MODE_TRIALS, PROGRAMS, RequirementsMissing
+from host.doctor import machine_checks
+from host.doctor.machine_checks import Needs
+from host.requirements import KERNEL_TRIALS, MODE_PROGRAMS, MODE_TRIALS, PROGRAMS, RequirementsMissing
 from host.runtime import registries
 from host.settings import HOME, PKI, REGISTRIES, ClusterSettings
 
@@ -99,12 +102,21 @@ def check(
         raise CommandError(f"files of another cluster are in {PKI} or {HOME}; steer reset deletes them")
     if REGISTRIES.exists():
         registries.read(REGISTRIES)
-    missing = requirements.missing_programs(PROGRAMS | MODE_PROGRAMS.get(proxy_mode, {}), FILES)
-    if not missing:
-        missing += requirements.missing_kernel_features((*KERNEL_TRIALS, *MODE_TRIALS.get(proxy_mode, ())))
-    missing += requirements.low_limits()
-    if not is_running:
-        missing += requirements.used_ports(address, NODE_PORTS | (CONTROL_PORTS if is_control_plane else {}))
-        missing += catalog.missing(addons, address)
-    if missing:
+    if is_running:
+        machine_checks.require(needs(proxy_mode))
+        return
+    ports = NODE_PORTS | (CONTROL_PORTS if is_control_plane else {})
+    machine_checks.require(replace(needs(proxy_mode), address=address, ports=ports), catalog.missing(addons, address))
+
+
+def check_proxy_mode(proxy_mode: str) -> None:
+    """Raise RequirementsMissing if a machine cannot run the proxy mode of the cluster that it joins."""
+    missing = requirements.missing_programs(MODE_PROGRAMS.get(proxy_mode, {}), {})
+    if missing := missing or requirements.failed_trials(MODE_TRIALS.get(proxy_mode, ())):
         raise RequirementsMissing(missing)
+
+
+def needs(proxy_mode: str) -> Needs:
+    """Return the requirements of a machine of a cluster."""
+    trials = (*KERNEL_TRIALS, *MODE_TRIALS.get(proxy_mode, ()))
+    return Needs(PROGRAMS | MODE_PROGRAMS.get(proxy_mode, {}), trials, HOME)

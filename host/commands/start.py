@@ -15,17 +15,19 @@ if TYPE_CHECKING:
 
 
 def _own_settings() -> MachineSettings:
-    from host import settings
+    from host import address_change, settings
 
     known = settings.read()
     if known is None:
         raise CommandError("this computer is not a machine of a cluster; see steer init and steer join")
     if not known.is_complete:
         raise CommandError("this computer has not joined its cluster completely; repeat steer init or steer join")
+    if problem := address_change.describe(known):
+        raise CommandError(problem)
     return known
 
 
-@click.command(epilog="\b\nExamples:\n  pip install --upgrade steersman-server && steer restart")
+@click.command(epilog="\b\nExamples:\n  ./install.sh && steer restart      upgrade, in a newer checkout")
 def restart() -> None:
     """Restart the services of this computer in the version that is installed now.
 

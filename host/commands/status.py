@@ -12,12 +12,12 @@ def show_services() -> bool:
 
     Raises:
         SettingsError: its settings are damaged.
-        SystemExit: a service does not run.
+        SystemExit: a service does not run, or the address of the computer has changed.
     """
     from steer.columns import cells
     from steer.output import printers
 
-    from host import settings, startup
+    from host import address_change, settings, startup
 
     known = settings.read()
     if known is None:
@@ -38,6 +38,9 @@ def show_services() -> bool:
         for state in states
     ]
     click.echo(printers.format_table(["SERVICE", "STATE", "FOR", "LOG"], rows))
+    if problem := address_change.describe(known):
+        click.echo(f"\nerror: {problem}", err=True)
+        raise SystemExit(1)
     if not states or not all(state.pid for state in states):
         click.echo("\nNot all services run; steer start starts them.", err=True)
         raise SystemExit(1)

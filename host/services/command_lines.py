@@ -11,7 +11,7 @@ from pathlib import Path
 
 from host.certificates import STORE_CLIENT
 from host.machine import Machine
-from host.runtime.containerd import CNI_BINARIES
+from host.runtime import containerd
 from host.services.program import Program
 
 APISERVER_PORT, STORE_PORT, STORE_PEER_PORT = 6443, 2379, 2380
@@ -292,7 +292,7 @@ def node(given: Node) -> list[Program]:
         f"--cgroup-root={given.cgroup}",
         f"--pod-manifest-path={given.manifests}",
         f"--cni-conf-dir={machine.home / 'cni'}",
-        f"--cni-bin-dir={CNI_BINARIES}",
+        f"--cni-bin-dir={containerd.cni_directory()}",
         f"--cluster-dns={DNS_ADDRESS}",
         *_patience("nodeagent", given.is_patient),
         *given.agent_flags,
@@ -309,7 +309,7 @@ def node(given: Node) -> list[Program]:
         *serving,
     )
     return [
-        Program("containerd", ["/usr/bin/containerd", "--config", str(machine.home / "containerd.toml")]),
+        Program("containerd", [containerd.program(), "--config", str(machine.home / "containerd.toml")]),
         Program("nodeagent", nodeagent),
         Program("netproxy", netproxy),
         Program("dns", service("addons.dns", "dns", f"--address={DNS_ADDRESS}"), niceness=5),
