@@ -8,19 +8,22 @@ It reads mirrors and TLS settings of registries (`certs.d`) at every pull, and t
 from __future__ import annotations
 
 import os
+import platform
 import shutil
 import tempfile
 import time
 import uuid
 from collections.abc import Sequence
 from contextlib import suppress
+from datetime import datetime
+from functools import cache
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from steersman.pki import write_private
 
 from host.machine import Machine
-from host.runtime import images
+from host.runtime import archives, images
 from host.runtime.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, Registries, Tls
 from host.subprocesses import CommandFailed, run
 
@@ -51,9 +54,15 @@ disabled_plugins = [
 [ttrpc]
   address = "{socket}.ttrpc"
 
+# containerd 2 would take over the NRI socket of the machine's other containerd, such as Docker's.
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true
+
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "{pause}"
   restrict_oom_score_adj = {restrict}
+  enable_unprivileged_ports = true
+  enable_unprivileged_icmp = true
   netns_mounts_under_state_dir = true
   stream_server_address = "127.0.0.1"
   [plugins."io.containerd.grpc.v1.cri".containerd]
@@ -156,11 +165,11 @@ def import_own_images(node: Machine, *, timeout_s: float) -> None:
         ImageSourceError: a program that an image is made from is missing.
         CommandFailed: containerd refused an image, or did not answer within `timeout_s` seconds.
     """
-    archives = [images.pause(), images.busybox()]
+    own = [images.pause(), images.busybox()]
     deadline = time.monotonic() + timeout_s
     while True:
         try:
-            for archive in archives:
+            for archive in own:
                 with tempfile.NamedTemporaryFile(dir=node.home, suffix=".tar") as file:
                     file.write(archive)
                     file.flush()
@@ -176,15 +185,31 @@ def load_archive(node: Machine, archive: Path) -> list[str]:
     """Import an archive (`docker save` or an OCI layout) into a node's containerd; return the names of its images.
 
     Raises:
-        CommandFailed: containerd refused it.
+        CommandFailed: it is not such an archive, or containerd refused it.
     """
-    arguments = ("--address", node.containerd_socket, "--namespace", "k8s.io", "images", "import", archive)
-    said = run("ctr", *arguments, timeout_s=LOAD_TIMEOUT_S)
-    return [line.split()[1] for line in said.splitlines() if line.startswith("unpacking ")]
+    try:
+        names = archives.image_names(archive, datetime.now().astimezone().date())
+    except archives.ArchiveError as error:
+        raise CommandFailed([str(archive)], str(error)) from error
+    command = ("ctr", "--address", node.containerd_socket, "--namespace", "k8s.io", "images")
+    run(*command, "import", *_local(), archive, timeout_s=LOAD_TIMEOUT_S)
+    return names
+
+
+@cache
+def _local() -> tuple[str, ...]:
+    """Return the flag with which ctr does the work itself, in the caller's network. Before 1.7 it always does."""
+    try:
+        run("ctr", "images", "import", "--local", "--help")
+    except CommandFailed:
+        return ()
+    return ("--local",)
 
 
 def push_archive(node: Machine, archive: Path, registry: str) -> list[str]:
     """Push the images in an archive to a registry without TLS; return their names there.
+
+    Of an image for several platforms, this machine's is pushed: `docker save` lists all, and may have only one.
 
     Args:
         node: the node whose containerd unpacks the archive. It does not keep the images.
@@ -198,13 +223,23 @@ def push_archive(node: Machine, archive: Path, registry: str) -> list[str]:
     # Images of the namespace k8s.io would be visible for pods, on this node alone.
     namespace = f"push-{uuid.uuid4()}"
     command = (*ctr, "--namespace", namespace, "images")
+    architecture = images.ARCHITECTURES.get(platform.machine(), platform.machine())
     try:
-        run(*command, "import", "--no-unpack", archive, timeout_s=LOAD_TIMEOUT_S)
+        run(*command, "import", *_local(), "--no-unpack", archive, timeout_s=LOAD_TIMEOUT_S)
         names = {name: f"{registry}/{_without_registry(name)}" for name in run(*command, "list", "--quiet").split()}
-        if any("@" in name for name in names):
+        if not names or any("@" in name for name in names):
             raise CommandFailed([str(archive)], "its images have no names; give docker save a name and not an id")
         for name, target in names.items():
-            run(*command, "push", "--plain-http", target, name, timeout_s=LOAD_TIMEOUT_S)
+            run(
+                *command,
+                "push",
+                *_local(),
+                "--plain-http",
+                f"--platform=linux/{architecture}",
+                target,
+                name,
+                timeout_s=LOAD_TIMEOUT_S,
+            )
     finally:
         with suppress(CommandFailed):
             if left := run(*command, "list", "--quiet").split():

@@ -47,6 +47,8 @@ def load(source: str, name: str) -> None:
             progress.step(f"loading into {', '.join(node.name for node in nodes)}"),
         ):
             loaded = _load(nodes, archive)
+    if not loaded:
+        raise CommandError(f"the images in {source} have no names; give docker save a name and not an id")
     for each in loaded:
         click.echo(each)
         if each.endswith(":latest"):
