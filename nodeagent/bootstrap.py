@@ -74,7 +74,7 @@ from nodeagent.sources.manifest_folder import ManifestFolder
 from nodeagent.sources.source import NoPods, PodSource
 from nodeagent.usage import cadvisor
 from nodeagent.usage.cadvisor import CAdvisorMetrics, Measured
-from nodeagent.usage.machine import NodeStats
+from nodeagent.usage.machine import NodeStats, node_cgroup
 from nodeagent.usage.measured_pods import measured_pods, pod_usages
 from nodeagent.usage.meter import UsageMeter
 from nodeagent.volumes.object_cache import ObjectCache
@@ -155,7 +155,7 @@ class Agent:
         self._channel = RuntimeChannel(config.runtime_endpoint, self.metrics)
         self.files = ContainerFileThreads()
         self.runtime = RuntimeService(self._channel, TerminationMessages(self.files))
-        self.meter = UsageMeter(self.runtime, NodeStats(config.cgroup_root, MOUNT), clock)
+        self.meter = UsageMeter(self.runtime, NodeStats(node_cgroup(config.cgroup_root, MOUNT), MOUNT), clock)
         images = ImageService(self._channel)
         recorder = EventLog if config.standalone else EventRecorder
         self._recorder = recorder(api, COMPONENT, host=config.node_name, clock=clock)

@@ -101,11 +101,16 @@ def _number(path: Path) -> int:
 
 def first_process(mount: Path, cgroup: str) -> int | None:
     """Return a process of a cgroup; None if there is none."""
+    return next(iter(processes(mount, cgroup)), None)
+
+
+def processes(mount: Path, cgroup: str) -> list[int]:
+    """Return the processes of a cgroup that this process can see."""
     path = cgroup.strip("/")
     folder = mount / path if (mount / "cgroup.controllers").exists() else mount / "memory" / path
     try:
-        processes = (folder / "cgroup.procs").read_text().split()
+        listed = (folder / "cgroup.procs").read_text().split()
     except OSError:
-        return None
+        return []
     # 0 is a process of another PID namespace.
-    return next((int(each) for each in processes if each != "0"), None)
+    return [int(each) for each in listed if each != "0"]

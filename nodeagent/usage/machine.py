@@ -22,6 +22,14 @@ def parse_meminfo(text: str) -> int:
     return values["MemTotal"] - values.get("MemAvailable", values["MemFree"])
 
 
+def node_cgroup(root: str, mount: Path) -> str:
+    """Return the cgroup whose usage is the node's: "/" for the whole machine.
+
+    A node that shares the kernel with others, as in a lab, has its services in `system` below the root of its pods.
+    """
+    return root if os.getpid() in cgroup.processes(mount, f"{root}/system") else "/"
+
+
 class NodeStats:
     """Reads the usage of the node. Methods block shortly on the kernel."""
 

@@ -301,6 +301,7 @@ class Executor:
             given.annotations,
             image.user or image.uid or 0,
             self._folders.seccomp_profiles,
+            self.cgroups.unified,
         )
         config = container_config.build_container_config(pod, container, where)
         try:
@@ -407,7 +408,9 @@ class Executor:
         # The kernel refuses a container's limit above its pod's, and a pod's below what the containers still use.
         await asyncio.to_thread(self.cgroups.create, parent, CgroupLimits(limits.cpu_shares))
         try:
-            allotted = container_config.allotted(pod, container, self._node.memory_bytes)
+            allotted = container_config.allotted(
+                pod, container, self._node.memory_bytes, has_cgroup_v2=self.cgroups.unified
+            )
             await self._runtime.update_resources(container_id, allotted)
         finally:
             await asyncio.to_thread(self.cgroups.create, parent, limits)

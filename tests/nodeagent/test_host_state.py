@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from steersman.core.v1.node_pb2 import NodeCondition
 from steersman.server.metrics import MetricsServer
 
 from nodeagent.pod.config.dns import ResolverConfig, without_loopback
+from nodeagent.usage.machine import node_cgroup
 from tests.nodeagent.cluster import NODE, Cluster
 
 POD = """
@@ -76,3 +78,20 @@ async def test_the_node_is_not_ready_while_netproxy_has_problems(cluster: Cluste
         await cluster.until(lambda: ready("True"))
     finally:
         server.stop()
+
+
+@pytest.mark.root
+async def test_a_pod_that_is_not_root_may_use_low_ports_and_ping(cluster: Cluster) -> None:
+    await cluster.apply(POD.format(name="user", more="securityContext: {runAsUser: 1000}"))
+    await cluster.ready("user")
+    script = "httpd -p 80 >/dev/null 2>&1 && cat /proc/sys/net/ipv4/ping_group_range"
+    assert (await cluster.exec("user", "sh", "-c", script)).split() == ["0", "2147483647"]
+
+
+def test_the_node_is_the_whole_machine_unless_its_services_have_a_cgroup(tmp_path: Path) -> None:
+    (tmp_path / "cgroup.controllers").touch()
+    services = tmp_path / "steersman" / "n1" / "system"
+    services.mkdir(parents=True)
+    assert node_cgroup("/steersman/n1", tmp_path) == "/"
+    (services / "cgroup.procs").write_text(f"1\n{os.getpid()}\n")
+    assert node_cgroup("/steersman/n1", tmp_path) == "/steersman/n1"

@@ -52,6 +52,7 @@ class ContainerInputs:
         annotations: further annotations for the runtime.
         image_user: default user of the image: its id or name.
         seccomp_profiles: folder of the node's seccomp profiles.
+        has_cgroup_v2: whether the node has cgroup v2.
     """
 
     attempt: int
@@ -64,6 +65,7 @@ class ContainerInputs:
     annotations: Mapping[str, str] = field(default_factory=dict)
     image_user: int | str = 0
     seccomp_profiles: Path = field(default_factory=Path)
+    has_cgroup_v2: bool = False
 
 
 def log_path(name: str, attempt: int) -> str:
@@ -103,7 +105,7 @@ def build_container_config(pod: Pod, container: Container, place: ContainerInput
         stdin_once=container.stdin_once,
         tty=container.tty,
     )
-    config.linux.resources.CopyFrom(allotted(pod, container, place.memory_bytes))
+    config.linux.resources.CopyFrom(allotted(pod, container, place.memory_bytes, has_cgroup_v2=place.has_cgroup_v2))
     _secure(config, pod, container.security_context, place)
     if place.target_id:
         options = config.linux.security_context.namespace_options
@@ -111,7 +113,9 @@ def build_container_config(pod: Pod, container: Container, place: ContainerInput
     return config
 
 
-def allotted(pod: Pod, container: Container, memory_bytes: int) -> cri.LinuxContainerResources:
+def allotted(
+    pod: Pod, container: Container, memory_bytes: int, *, has_cgroup_v2: bool = False
+) -> cri.LinuxContainerResources:
     """Return the CRI resources of a container on a node with `memory_bytes` of memory."""
     limits = resources.container_limits(container)
     return cri.LinuxContainerResources(
@@ -120,6 +124,8 @@ def allotted(pod: Pod, container: Container, memory_bytes: int) -> cri.LinuxCont
         cpu_quota=limits.cpu_quota_us,
         memory_limit_in_bytes=limits.memory_bytes,
         oom_score_adj=resources.oom_score_adj(pod, container, memory_bytes),
+        # An OOM kill takes all processes of the container, so that none runs on without its workers.
+        unified={"memory.oom.group": "1"} if has_cgroup_v2 else {},
     )
 
 
