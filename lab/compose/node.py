@@ -24,7 +24,7 @@ from host.services import command_lines, supervisor
 from host.services.command_lines import Node
 from host.services.program import Program
 from host.subprocesses import CommandFailed
-from lab.machines import power
+from lab.machines import cgroups, power
 
 HOME = Path("/var/lib/steersman")
 IMPORT_DEADLINE_S = 60.0
@@ -87,6 +87,7 @@ def main() -> None:
     # Its agent can only renew certificates that have not expired.
     renewal.renew_due(given.certificates / name, datetime.now(UTC), given.certificates)
     leave_top_cgroup()
+    cgroups.enter(f"/steersman/{name}")
     node.logs.mkdir(parents=True, exist_ok=True)
     # An earlier container may have left its sockets.
     node.containerd_socket.unlink(missing_ok=True)

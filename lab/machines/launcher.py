@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from host.services import preload
-from lab.machines import power
+from lab.machines import cgroups, power
 
 # By program, a module that imports nearly all of its code.
 PROGRAMS = {
@@ -41,6 +41,7 @@ class Order:
         boot: command that prepares the machine in its namespaces.
         command: the command line of its first process.
         environment: variables of its processes.
+        cgroup: cgroup of the machine; empty: that of the caller.
     """
 
     lock: str
@@ -49,6 +50,7 @@ class Order:
     boot: list[str]
     command: list[str]
     environment: Mapping[str, str]
+    cgroup: str = ""
 
     def dump(self) -> str:
         """Return the order as a line."""
@@ -59,6 +61,8 @@ def _start(order: Order) -> None:
     """Become the process that waits for the first process of a machine."""
     os.setsid()
     os.chdir("/")
+    if order.cgroup:
+        cgroups.enter(order.cgroup)
     for file, flags, numbers in (
         (os.devnull, os.O_RDONLY, (0,)),
         (order.log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, (1, 2)),

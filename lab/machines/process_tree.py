@@ -17,7 +17,7 @@ from steersman import transport
 from host.machine import Machine
 from host.subprocesses import CommandFailed
 from lab import network
-from lab.layout import Lab
+from lab.layout import Lab, LayoutError
 from lab.machines.launcher import Order
 
 # Run by a machine's first process before it becomes supervisor. Machines without a network namespace of their own have
@@ -100,6 +100,7 @@ class Launcher:
                 *("--configuration", str(machine.supervisor_config)),
             ],
             environment={**inherited, **environment},
+            cgroup=_cgroup_of(machine),
         )
         process = self._process or self._launch()
         assert process.stdin is not None
@@ -116,6 +117,15 @@ class Launcher:
         command = [sys.executable, "-m", "lab.machines.launcher", *flags]
         self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, cwd="/")
         return self._process
+
+
+def _cgroup_of(machine: Machine) -> str:
+    """Return the cgroup of a machine, whose home is LAB/machines/NAME; empty for a machine of no lab."""
+    try:
+        lab = Lab(machine.home.parent.parent.name, base=machine.home.parent.parent.parent)
+    except LayoutError:
+        return ""
+    return f"{lab.cgroup}/{machine.name}"
 
 
 def start(machine: Machine, environment: Mapping[str, str]) -> None:
