@@ -133,7 +133,9 @@ class LazyGroup(click.Group):
         if self.get_command(ctx, name) is None and not name.startswith("-"):
             if name in OTHERS:
                 raise click.UsageError(
-                    f"steer {name} is part of the package steersman-server, which is not installed", ctx
+                    f"steer {name} is part of the package steersman-server, which is not installed; "
+                    "./install.sh in a clone of Steersman installs it (docs/client-install.md has other ways)",
+                    ctx,
                 )
             from steer.suggestions import did_you_mean
 

@@ -63,8 +63,7 @@ def run(work: Coroutine[Any, Any, T]) -> T:
             if interrupted:
                 _exit()
             interrupted = True
-            signal.signal(signal.SIGALRM, lambda _signal, _frame: _exit())
-            signal.alarm(GRACE_S)
+            _exit_after(GRACE_S)
             loop.call_soon_threadsafe(task.cancel)
 
         previous = signal.signal(signal.SIGINT, cancel)
@@ -77,6 +76,14 @@ def run(work: Coroutine[Any, Any, T]) -> T:
             signal.signal(signal.SIGINT, previous)
 
     return asyncio.run(main())
+
+
+def _exit_after(delay_s: int) -> None:
+    if hasattr(signal, "SIGALRM"):
+        signal.signal(signal.SIGALRM, lambda _signal, _frame: _exit())
+        signal.alarm(delay_s)
+    else:
+        threading.Timer(delay_s, _exit).start()
 
 
 def _exit() -> None:

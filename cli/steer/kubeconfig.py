@@ -29,7 +29,7 @@ def read(path: Path, *, may_be_new: bool = False) -> dict[str, Any]:
     if may_be_new and not path.exists():
         return {"contexts": {}}
     try:
-        document = yaml.safe_load(path.read_text())
+        document = yaml.safe_load(path.read_text(encoding="utf-8"))
     except FileNotFoundError as error:
         raise ConfigError(path, "no such file; `steer up` starts a cluster and creates it") from error
     except (OSError, UnicodeDecodeError) as error:

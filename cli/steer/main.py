@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import io
 import os
 import signal
+import sys
 from collections.abc import Sequence
 from typing import Any
 
@@ -93,6 +95,13 @@ OTHERS: dict[str, str] = {
 }
 
 
+def _write_utf8() -> None:
+    """Write UTF-8, in which manifests are read. Windows would encode redirected output in a code page."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper) and stream.encoding.startswith("cp"):
+            stream.reconfigure(encoding="utf-8", errors=stream.errors)
+
+
 def main(arguments: Sequence[str] | None = None) -> Any:
     """Run the command line and exit with its exit code."""
     from steer.errors import report_errors
@@ -100,6 +109,7 @@ def main(arguments: Sequence[str] | None = None) -> Any:
 
     if arguments is None:
         exit_on_interrupt()
+        _write_utf8()
     try:
         with report_errors():
             from steer.command_group import cli

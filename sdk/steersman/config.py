@@ -107,7 +107,7 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
             return inside
     path = path or default_path()
     try:
-        document = yaml.safe_load(path.read_text())
+        document = yaml.safe_load(path.read_text(encoding="utf-8"))
     except FileNotFoundError as error:
         raise ConfigError(path, "the file does not exist; `steer up` starts a cluster and writes it") from error
     except (OSError, UnicodeDecodeError) as error:
@@ -175,7 +175,7 @@ def save(path: Path, context: Context) -> None:
     document: dict[str, Any] = {}
     if path.exists():
         try:
-            loaded = yaml.safe_load(path.read_text())
+            loaded = yaml.safe_load(path.read_text(encoding="utf-8"))
         except yaml.YAMLError as error:
             raise ConfigError(path, f"not YAML: {error}") from error
         if loaded is not None and not isinstance(loaded, dict):
@@ -210,7 +210,7 @@ def remove(path: Path, name: str) -> None:
     if not path.exists():
         return
     try:
-        document = yaml.safe_load(path.read_text())
+        document = yaml.safe_load(path.read_text(encoding="utf-8"))
     except yaml.YAMLError:
         return
     if not isinstance(document, dict) or not isinstance(document.get("contexts"), dict):
@@ -234,7 +234,7 @@ def write(path: Path, document: dict[str, Any]) -> None:
     fresh = path.with_name(f".{path.name}.new")
     fresh.unlink(missing_ok=True)
     descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "w") as file:
+    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
         yaml.safe_dump(document, file, sort_keys=False)
     fresh.replace(path)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import AsyncIterator
+from pathlib import PurePath
 from typing import NamedTuple
 
 import click
@@ -46,7 +47,7 @@ def remote(word: str) -> Remote | None:
         CommandError: the argument is malformed.
     """
     place, colon, path = word.partition(":")
-    if not colon or place.startswith((".", "/")) or not place:
+    if not colon or place.startswith((".", "/")) or not place or PurePath(word).drive:
         return None
     namespace, slash, pod = place.rpartition("/")
     if "/" in namespace or (slash and not namespace) or not pod:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.charts import chart_options, former_values_options
+from steer.args.command_words import split_command
 from steer.args.params import Command, manager_option
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
@@ -133,12 +133,12 @@ def _with_program(program: str, states: list[tuple[str, str, str]]) -> int:
     with tempfile.TemporaryDirectory(prefix="LIVE-") as live, tempfile.TemporaryDirectory(prefix="MERGED-") as wanted:
         for name, before, after in states:
             if before:
-                Path(live, name).write_text(before)
+                Path(live, name).write_text(before, encoding="utf-8")
             if after:
-                Path(wanted, name).write_text(after)
+                Path(wanted, name).write_text(after, encoding="utf-8")
         sys.stdout.flush()
         try:
             with ignore_interrupts():
-                return subprocess.run([*shlex.split(program), live, wanted], check=False).returncode
+                return subprocess.run([*split_command(program), live, wanted], check=False).returncode
         except (OSError, ValueError) as error:
             raise CommandError(f"{PROGRAM}={program!r} cannot be run: {error}", WRONG) from error

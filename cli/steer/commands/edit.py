@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import shlex
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ import click
 from steersman.client import Api
 
 from steer.args import session
+from steer.args.command_words import split_command
 from steer.args.params import Command, manager_option
 from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.errors import FAILED, CommandError, describe_error
@@ -30,8 +31,9 @@ Examples:
   STEER_EDITOR="code --wait" steer edit svc/web
 
 \b
-The editor is $STEER_EDITOR, $KUBE_EDITOR, $VISUAL, $EDITOR, or vi.
+The editor is $STEER_EDITOR, $KUBE_EDITOR, $VISUAL, $EDITOR, or vi (on Windows notepad).
 """
+DEFAULT_EDITOR = "notepad" if sys.platform == "win32" else "vi"
 EDITORS = ("STEER_EDITOR", "KUBE_EDITOR", "VISUAL", "EDITOR")
 
 
@@ -146,12 +148,12 @@ def open_editor(text: str, fmt: str) -> str:
     Raises:
         CommandError: the editor cannot be started, or exits with an error.
     """
-    editor = next((os.environ[name] for name in EDITORS if os.environ.get(name)), "vi")
+    editor = next((os.environ[name] for name in EDITORS if os.environ.get(name)), DEFAULT_EDITOR)
     with tempfile.TemporaryDirectory(prefix="steer-edit-") as folder:
         path = Path(folder, f"object.{fmt}")
         path.write_text(text, encoding="utf-8")
         try:
-            done = subprocess.run([*shlex.split(editor), str(path)], check=False)
+            done = subprocess.run([*split_command(editor), str(path)], check=False)
         except (OSError, ValueError) as error:
             raise CommandError(f"cannot start the editor {editor!r}: {error}; set STEER_EDITOR to another") from error
         if done.returncode != 0:

@@ -115,7 +115,7 @@ class Helm:
             value_flags = list(reference.value_flags)
             if former_values != "{}":
                 former = Path(folder, "values.json")
-                former.write_text(former_values)
+                former.write_text(former_values, encoding="utf-8")
                 value_flags.insert(0, f"--values={former}")
             flags = [*reference.source_flags, *value_flags, "--namespace", view.namespace]
             upgrade = ["--is-upgrade"] if is_upgrade else []

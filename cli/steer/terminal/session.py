@@ -7,14 +7,17 @@ import os
 import select
 import shutil
 import signal
+import stat
 import sys
-import termios
-import tty as terminal
+import threading
 from collections.abc import AsyncIterator, Callable, Iterator
+from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from typing import Any
 
 from steersman.core.v1.pod_pb2 import TerminalSize
+
+from steer.output.results import print_note
 
 PIECE = 32 * 1024
 
@@ -45,7 +48,8 @@ async def run_session(
 
     if tty:
         send_size()
-        asyncio.get_running_loop().add_signal_handler(signal.SIGWINCH, send_size)
+        if hasattr(signal, "SIGWINCH"):
+            asyncio.get_running_loop().add_signal_handler(signal.SIGWINCH, send_size)
     reader = asyncio.create_task(_read_stdin(requests, request)) if stdin else None
 
     async def sent() -> AsyncIterator[Any]:
@@ -73,47 +77,74 @@ async def run_session(
 
 async def _read_stdin(requests: asyncio.Queue[Any], request: type[Any]) -> None:
     """Forward standard input as it arrives."""
-    loop = asyncio.get_running_loop()
-    ready = asyncio.Event()
     try:
         descriptor = sys.stdin.fileno()
     except (AttributeError, ValueError, OSError):
         # Standard input is closed.
-        requests.put_nowait(request(stdin_eof=True))
-        return
-    try:
-        loop.add_reader(descriptor, ready.set)
-        polled = True
-    except PermissionError:
-        # epoll does not support regular files, which are always readable.
-        polled = False
-    try:
-        while True:
-            if polled:
-                await ready.wait()
-                ready.clear()
-                # The loop may report the input again before it is read. A read without input would block the session.
-                if not select.select([descriptor], [], [], 0)[0]:
-                    continue
-            try:
-                piece = os.read(descriptor, PIECE)
-            except OSError:
-                # The terminal was closed, for example.
-                piece = b""
-            if not piece:
-                requests.put_nowait(request(stdin_eof=True))
-                return
+        pass
+    else:
+        while piece := await _next_piece(descriptor):
             requests.put_nowait(request(stdin=piece))
-            await asyncio.sleep(0)
+    requests.put_nowait(request(stdin_eof=True))
+
+
+async def _next_piece(descriptor: int) -> bytes:
+    """Return the next input without blocking the event loop; nothing at its end."""
+    try:
+        await _until_readable(descriptor)
+    except NotImplementedError:
+        # The event loop of Windows polls no files.
+        return await _read_in_thread(descriptor)
+    except OSError:
+        # epoll and kqueue refuse devices that are always readable, such as /dev/null.
+        await asyncio.sleep(0)
+    return _read(descriptor)
+
+
+async def _until_readable(descriptor: int) -> None:
+    # epoll refuses regular files, and kqueue does not report their end.
+    if stat.S_ISREG(os.fstat(descriptor).st_mode):
+        await asyncio.sleep(0)
+        return
+    loop, ready = asyncio.get_running_loop(), asyncio.Event()
+    loop.add_reader(descriptor, ready.set)
+    try:
+        await ready.wait()
+        # Another process may have taken the input. A read without input would block the session.
+        while not select.select([descriptor], [], [], 0)[0]:
+            ready.clear()
+            await ready.wait()
     finally:
-        if polled:
-            loop.remove_reader(descriptor)
+        loop.remove_reader(descriptor)
+
+
+async def _read_in_thread(descriptor: int) -> bytes:
+    """Read in a daemon thread: the exit would wait for one of an executor until input arrives."""
+    piece: Future[bytes] = Future()
+    piece.set_running_or_notify_cancel()
+    threading.Thread(target=lambda: piece.set_result(_read(descriptor)), daemon=True).start()
+    return await asyncio.wrap_future(piece)
+
+
+def _read(descriptor: int) -> bytes:
+    try:
+        return os.read(descriptor, PIECE)
+    except OSError:
+        # The terminal was closed, for example.
+        return b""
 
 
 @contextmanager
 def raw_terminal(*, enabled: bool) -> Iterator[None]:
     """Put the terminal into raw mode for the block, and restore it afterwards."""
     if not enabled:
+        yield
+        return
+    try:
+        import termios
+        import tty as terminal
+    except ImportError:
+        print_note("warning: this system has no raw terminal mode: input is sent line by line, and Ctrl-C ends steer")
         yield
         return
     descriptor = sys.stdin.fileno()

@@ -68,11 +68,19 @@ def _enable_tcp_keepalive(opened: Any, tcp_timeout_s: int) -> None:
     """Enable TCP keepalive, and limit the time that sent data may stay unacknowledged."""
     probes = 2
     opened.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, max(1, tcp_timeout_s // (probes + 1)))
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, max(1, tcp_timeout_s // (probes + 1)))
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, probes)
-    # Keepalive probes are not sent while data is unacknowledged, so that needs the same limit.
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, tcp_timeout_s * 1000)
+    interval_s = max(1, tcp_timeout_s // (probes + 1))
+    options = {
+        "TCP_KEEPIDLE": interval_s,
+        # The same on macOS.
+        "TCP_KEEPALIVE": interval_s,
+        "TCP_KEEPINTVL": interval_s,
+        "TCP_KEEPCNT": probes,
+        # Keepalive probes are not sent while data is unacknowledged, so that needs the same limit. Linux only.
+        "TCP_USER_TIMEOUT": tcp_timeout_s * 1000,
+    }
+    for name, value in options.items():
+        if hasattr(socket, name):
+            opened.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
 
 class MultiCallable:
@@ -312,6 +320,8 @@ class Channel:
 
         tls = self._options.tls
         if address.path:
+            if not hasattr(socket, "AF_UNIX"):
+                raise OSError("this system has no unix sockets; use the server's HOST:PORT")
             name = (self._options.server_name or "localhost") if tls is not None else None
             _, connection = await self.loop.create_unix_connection(make, address.path, ssl=tls, server_hostname=name)
         else:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import resource
 from collections.abc import Callable
 
 log = logging.getLogger(__name__)
@@ -96,6 +95,9 @@ def max_connections() -> int:
 
     Raises the soft limit of the process if that is necessary and allowed.
     """
+    # Windows has no such module, and its clients import this one.
+    import resource
+
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return CONNECTIONS_MAX

@@ -34,7 +34,11 @@ def run(main: Callable[[asyncio.Event], Awaitable[None]]) -> None:
         stop = asyncio.Event()
         loop = asyncio.get_running_loop()
         for signum in (signal.SIGTERM, signal.SIGINT):
-            loop.add_signal_handler(signum, stop.set)
+            try:
+                loop.add_signal_handler(signum, stop.set)
+            except NotImplementedError:
+                # The event loops of Windows.
+                signal.signal(signum, lambda _signal, _frame: loop.call_soon_threadsafe(stop.set))
         # Imported modules live as long as the process: exclude them from garbage collection.
         gc.collect()
         gc.freeze()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import ssl
+import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -252,10 +253,20 @@ def _named(source: Path | bytes) -> Path:
 
 @contextlib.contextmanager
 def _as_file(source: Path | bytes) -> Iterator[Path]:
-    """Return a file with the source's content. OpenSSL reads files only, so bytes go to a file in memory."""
+    """Return a file with the source's content.
+
+    OpenSSL reads files only, so bytes go to a file in memory. Where Python cannot make one (macOS, Windows, builds of
+    conda-forge), they go to a temporary directory that only the user can enter.
+    """
     if isinstance(source, Path):
         read_pem(source)
         yield source
+        return
+    if not hasattr(os, "memfd_create"):
+        with tempfile.TemporaryDirectory(prefix="steersman-") as directory:
+            path = Path(directory, "pem")
+            path.write_bytes(source)
+            yield path
         return
     descriptor = os.memfd_create("pem", os.MFD_CLOEXEC)
     try:

@@ -22,6 +22,7 @@ from typing import Any
 
 from steersman.core.v1.pod_pb2 import PodExecRequest, PodExecStart
 from steersman.streams import tar_stream
+from steersman.streams.path_extract import PathExtractor
 from steersman.streams.safe_extract import SafeExtractor, UnpackError, parts_of
 from steersman.streams.tar_stream import FILE, FOLDER, SYMLINK, ArchiveError, TarEntry
 
@@ -169,12 +170,12 @@ def _look(path: Path, name: str, preserve: bool) -> tuple[TarEntry | None, int |
     if not preserve:
         mode = 0o755 if stat.S_ISDIR(found.st_mode) or mode & 0o100 else 0o644
     if stat.S_ISLNK(found.st_mode):
-        return TarEntry(name, SYMLINK, 0o777, found.st_mtime, link=str(path.readlink())), None
+        return TarEntry(name, SYMLINK, 0o777, found.st_mtime, link=path.readlink().as_posix()), None
     if stat.S_ISDIR(found.st_mode):
         return TarEntry(name, FOLDER, mode, found.st_mtime), None
     if not stat.S_ISREG(found.st_mode):
         return None, None
-    file = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
+    file = os.open(path, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_BINARY", 0))
     return TarEntry(name, FILE, mode, found.st_mtime, os.fstat(file).st_size), file
 
 
@@ -228,7 +229,7 @@ async def copy_from(
         warn(text)
 
     run = _Run(api, pod, namespace, container)
-    unpacker = await asyncio.to_thread(SafeExtractor, place.parent, place.name, preserve=preserve, warn=left_out)
+    unpacker = await asyncio.to_thread(_extractor, place, preserve, left_out)
     with unpacker:
         reader = tar_stream.Reader()
         seen = False
@@ -247,6 +248,12 @@ async def copy_from(
             raise CopyError(f"{target}: {error.strerror}") from error
         copied.files, copied.bytes = unpacker.files, unpacker.bytes
     return copied
+
+
+def _extractor(place: Path, preserve: bool, warn: Callable[[str], None]) -> SafeExtractor | PathExtractor:
+    if hasattr(os, "O_DIRECTORY"):
+        return SafeExtractor(place.parent, place.name, preserve=preserve, warn=warn)
+    return PathExtractor(place.parent, place.name, preserve=preserve, warn=warn)
 
 
 def _place_here(target: str | os.PathLike[str], base: str) -> Path:
@@ -274,7 +281,7 @@ def _split(source: str) -> tuple[str, str]:
     return posixpath.dirname(path) or ".", posixpath.basename(path)
 
 
-def _unpack(reader: tar_stream.Reader, unpacker: SafeExtractor, base: str, data: bytes) -> None:
+def _unpack(reader: tar_stream.Reader, unpacker: SafeExtractor | PathExtractor, base: str, data: bytes) -> None:
     for piece in reader.feed(data):
         if isinstance(piece, bytes):
             unpacker.write(piece)

@@ -79,4 +79,5 @@ class HeartbeatStream:
 
 
 def _uptime_s() -> float:
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
+    # Only the fake nodes of tests run on systems without this clock.
+    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()

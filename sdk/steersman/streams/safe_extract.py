@@ -19,8 +19,7 @@ from typing import Self
 from steersman.streams import tar_stream
 from steersman.streams.tar_stream import TarEntry
 
-_FOLDER = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
-_NEW_FILE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC
+THROUGH_LINK = "there is a link or a file where a folder belongs; nothing is written through it"
 
 
 class UnpackError(Exception):
@@ -72,7 +71,7 @@ class SafeExtractor:
             preserve: preserve permissions and times.
             warn: called for each skipped entry.
         """
-        self._root = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        self._root = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
         self._top = top
         self._preserve = preserve
         self._warn = warn
@@ -171,7 +170,8 @@ class SafeExtractor:
         parent = self._open(path[:-1], make=True)
         try:
             _clear(path[-1], parent)
-            self._file = os.open(path[-1], _NEW_FILE, 0o600 if self._preserve else 0o666, dir_fd=parent)
+            flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW
+            self._file = os.open(path[-1], flags, 0o600 if self._preserve else 0o666, dir_fd=parent)
         finally:
             os.close(parent)
         self._entry = entry
@@ -211,7 +211,7 @@ class SafeExtractor:
                 if make:
                     with suppress(FileExistsError):
                         os.mkdir(name, 0o777, dir_fd=current)
-                inner = os.open(name, _FOLDER, dir_fd=current)
+                inner = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=current)
             finally:
                 os.close(current)
             current = inner
@@ -228,7 +228,7 @@ def _clear(name: str, parent: int) -> None:
 
 def _words(error: OSError) -> str:
     if error.errno in (errno.ELOOP, errno.ENOTDIR):
-        return "there is a link or a file where a folder belongs; nothing is written through it"
+        return THROUGH_LINK
     if error.errno == errno.EISDIR:
         return "there is a folder of this name"
     return error.strerror or str(error)

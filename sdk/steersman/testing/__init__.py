@@ -14,7 +14,9 @@ installed.
 try:
     from steersman.testing.control_plane import ControlPlane, control_plane
 except ModuleNotFoundError as error:
-    raise ImportError(f"steersman.testing needs the package steersman-server as well ({error})") from None
+    raise ImportError(
+        f"steersman.testing needs the package steersman-server as well: see docs/client-install.md ({error})"
+    ) from None
 from steersman.testing.environment import Environment, MissingServiceError
 from steersman.testing.fake_node import FakeNode
 from steersman.testing.virtual_time import VirtualClock, VirtualLoop, run_virtual
