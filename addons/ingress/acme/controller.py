@@ -222,7 +222,7 @@ class CertificateController:
                 f"{issuers.CONFIG_NAMESPACE}/{issuers.CONFIG_NAME}"
             )
         if importlib.util.find_spec("acme") is None:
-            raise ImpossibleRequest("the control plane lacks a Python package: pip install 'steersman[acme]'")
+            raise ImpossibleRequest("the control plane lacks the Python package acme; install.sh installs it")
         account = await self._accounts.key(issuer)
         await self._clock.sleep(self._orders.take(self._clock.monotonic()))
         chain, key = await client.order(issuer, account, request.hosts, self._is_answered)
