@@ -222,7 +222,10 @@ class QemuDriver(VirtualDriver):
         if monitor.is_paused(machine):
             monitor.execute(machine, "cont")
             # The machine's clock stood still. Hypervisors' guest agents set it in the same way.
-            self._cluster.run(self._machine(machine.name), "date", f"--set=@{time.time():.3f}")
+            remote = self._machine(machine.name)
+            # Connect first, which can take seconds.
+            self._cluster.run(remote, "true")
+            self._cluster.run(remote, "date", f"--set=@{time.time():.3f}")
 
     @override
     def status(self) -> Status:

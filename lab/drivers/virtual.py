@@ -35,6 +35,7 @@ from lab.drivers.driver import DriverError
 from lab.drivers.local import LocalDriver, at_once
 from lab.drivers.remote import RemoteDriver
 from lab.layout import BALANCER_NETWORK, Lab
+from lab.machines import cgroups
 from lab.preflight import TUN
 from lab.remote import cluster as clusters
 from lab.remote.cluster import RemoteCluster, RemoteFailed
@@ -195,6 +196,8 @@ class VirtualDriver(LocalDriver, RemoteDriver):
     def _boot(self, chosen: Sequence[Machine]) -> list[str]:
         """Start machines that are off, and wait until they answer; return their names. Paused ones run on."""
         everything = self._machines()
+        # The machines inherit it, and so outlive the login of this command.
+        cgroups.enter(self._lab.cgroup)
         fabric.ensure(self._lab, everything)
         fabric.write_ssh_config(self._lab, everything)
         at_once(self._resume, [machine for machine in chosen if process.is_on(machine)])

@@ -15,7 +15,7 @@ _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 _RECORD = ".kvm-failure"
 # QEMU's own messages. Guests mention KVM too, but not at the start of a line.
 _FAILURE = re.compile(
-    r"^(?:KVM internal error|KVM: entry failed|error: kvm run failed|qemu-system\S*: .*(?i:kvm)).*", re.M
+    r"^(?:KVM internal error|KVM: entry failed|error: kvm run failed|qemu-system\S*: .* (?:kvm|KVM)).*", re.MULTILINE
 )
 
 

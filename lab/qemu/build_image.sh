@@ -9,9 +9,13 @@ root=$directory/root
 script=$(cat)
 umask 022
 
+# The initial RAM disk has only the drivers of the root file system: unpacking all takes half a minute in emulation.
+initrd='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"
+echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"
+printf "%s\\n" virtio_pci virtio_blk ext4 >"$1/usr/share/initramfs-tools/modules.d/lab"'
 # Debian's tools keep files in TMPDIR, which must be open to the user _apt.
 TMPDIR=/tmp mmdebstrap --mode=unshare --variant=important --keyring="$keyring" --include="$packages" \
-    --dpkgopt=force-unsafe-io "$suite" "$root" </dev/null >"$directory/log" 2>&1 || {
+    --setup-hook="$initrd" --dpkgopt=force-unsafe-io "$suite" "$root" </dev/null >"$directory/log" 2>&1 || {
     tail -n 15 "$directory/log" >&2
     exit 1
 }

@@ -12,8 +12,11 @@ from lab.qemu.images import Image
 from lab.qemu.settings import CPUS, QemuSettings
 
 PROGRAM = "qemu-system-x86_64"
-# x86-64-v2, which NumPy's wheels and Rocky Linux need. Newer instructions are slower in emulation than code without.
-_EMULATED_CPU = "Nehalem"
+# x86-64-v2, which NumPy's wheels and Rocky Linux need. On a model of Intel's, the guest would isolate its page tables
+# against Meltdown, which emulation makes very slow.
+_EMULATED_CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt"
+# An emulated CPU does not speculate. A busy one finds its disk later than systemd's 90 s.
+_EMULATED_ARGUMENTS = " mitigations=off systemd.default_device_timeout_sec=900 systemd.default_timeout_start_sec=900"
 
 
 def disk_of(machine: Machine) -> Path:
@@ -42,16 +45,17 @@ def words(machine: Machine, identity: Identity, image: Image, settings: QemuSett
         *("-device", "virtio-balloon-pci,free-page-reporting=on"),
         *("-serial", "file:/dev/stdout"),
         *("-qmp", f"unix:{_value(monitor.socket_of(machine))},server=on,wait=off"),
-        *_boot(machine, identity, image),
+        *_boot(machine, identity, image, has_kvm=has_kvm),
     ]
 
 
-def _boot(machine: Machine, identity: Identity, image: Image) -> list[str]:
+def _boot(machine: Machine, identity: Identity, image: Image, *, has_kvm: bool) -> list[str]:
     if image.kernel is None:
         seed = f"file={_value(seed_of(machine))},format=raw,if=virtio,readonly=on"
         # Some boot loaders wait for ever without a display adapter.
         return ["-drive", seed, "-device", "VGA"]
     arguments = f"root=/dev/vda ro console=ttyS0 quiet systemd.hostname={identity.name}"
+    arguments += "" if has_kvm else _EMULATED_ARGUMENTS
     found = ["-kernel", str(image.kernel), "-initrd", str(image.initrd), "-append", arguments]
     for name, text in first_boot.credentials(identity).items():
         encoded = base64.b64encode(text.encode()).decode()

@@ -12,8 +12,7 @@ import io
 import re
 import shlex
 import tarfile
-
-from host.requirements import FILES, MODE_PROGRAMS, PROGRAMS
+from pathlib import Path
 
 HOME = "/opt/steersman"
 STEER = "/usr/local/bin/steer"
@@ -24,37 +23,19 @@ _MODULES = (
     *("grpcwire", "steersman", "steer", "etcd", "cri", "csi", "envoy", "gobgp"),
     *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy", "addons", "host", "lab"),
 )
-_PACKAGES = sorted(
-    {*PROGRAMS.values(), *MODE_PROGRAMS["ipvs"].values(), *FILES.values()}
-    | {"crun", "e2fsprogs", "kmod", "python3-venv", "xfsprogs"}
-    # For the addons.
-    | {"libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics"}
-)
-
-# Packages that the image has are left alone: Docker's containerd would be removed for Debian's. The preset keeps the
-# daemons of new packages disabled.
-_PACKAGES_SCRIPT = """\
-if command -v apt-get >/dev/null; then
-    set --
-    for package in {packages}; do
-        case $package in containerd | runc) ! command -v "$package" >/dev/null || continue ;; esac
-        set -- "$@" "$package"
-    done
-    mkdir -p /etc/systemd/system-preset
-    echo 'disable *' >/etc/systemd/system-preset/00-steersman.preset
-    apt-get -q update
-    DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-remove --no-install-recommends "$@"
-    rm /etc/systemd/system-preset/00-steersman.preset
-    apt-get clean
-fi >&2
-"""
-_PYTHON_SCRIPT = """\
-for python in python3 python3.13 python3.12 python3.11 ""; do
-    [ -n "$python" ] || {{ echo "error: the image has no Python 3.11 or newer; choose a newer one" >&2; exit 1; }}
-    ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || break
+# A link to the file that install.sh uses.
+_SYSTEM_PACKAGES = Path(__file__).with_name("system_packages.sh")
+ADDON_PACKAGES = ("libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics")
+_DEPENDENCIES_SCRIPT = """
+step() {{ shift; "$@" >&2; }}
+for PYTHON in python3 python3.13 python3.12 python3.11 ""; do
+    [ -n "$PYTHON" ] || {{ has_programs python3 || break; say "error: the image has no Python 3.11 or newer"; exit 1; }}
+    ! "$PYTHON" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || break
 done
-"$python" -m venv --clear {home}
-{home}/bin/pip install --quiet --no-cache-dir --disable-pip-version-check {requirements}
+packages $MACHINE_PACKAGES python3-venv
+! has_programs apt-get || {{ packages {addons}; apt-get clean; }}
+"${{PYTHON:-python3}}" -m venv --clear {home}
+{home}/bin/pip install --quiet --no-cache-dir --disable-pip-version-check {pins}
 : >{home}/has-dependencies
 """
 # `steer` appears last, so an interrupted copy is repeated.
@@ -77,7 +58,8 @@ STATE_SCRIPT = f"if [ -e {STEER} ]; then echo complete; elif [ -e {HOME}/has-dep
 def dependencies_script() -> str:
     """Return the shell commands that install all but Steersman's own code. They need the package registries."""
     pins = shlex.join(f"{name}=={version}" for name, version in sorted(_installed_requirements().items()))
-    return _PACKAGES_SCRIPT.format(packages=" ".join(_PACKAGES)) + _PYTHON_SCRIPT.format(home=HOME, requirements=pins)
+    script = _DEPENDENCIES_SCRIPT.format(addons=" ".join(ADDON_PACKAGES), home=HOME, pins=pins)
+    return _SYSTEM_PACKAGES.read_text() + script
 
 
 def _installed_requirements() -> dict[str, str]:

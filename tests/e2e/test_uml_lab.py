@@ -27,7 +27,9 @@ def test_machines_of_a_lab_lose_power_and_network_and_come_back() -> None:
             ping = ("busybox", "ping", "-c1", "-W5", "control")
             return made.run("lab", "ssh", made.name, machine, "--", *ping, timeout_s=WITHIN_S).code == 0
 
-        assert "started control, n1" in steer("lab", "up", made.name, "--driver", "uml", "--nodes", "1")
+        file = made.folder / "lab.yaml"
+        file.write_text(f"{{name: {made.name}, driver: uml, nodes: 1, init: {{proxy-mode: ipvs}}}}")
+        assert "started control, n1" in steer("lab", "up", str(file))
         assert ready_nodes() == ["control", "n1"]
         refused = made.run("up", "--name", made.name)
         assert refused.code == 1 and f"steer lab up {made.name} starts it" in refused.err
@@ -45,6 +47,11 @@ def test_machines_of_a_lab_lose_power_and_network_and_come_back() -> None:
         steer("lab", "partition", made.name, "n1")
         assert not reaches_control("n1")
         steer("lab", "heal", made.name)
+        assert reaches_control("n1")
+
+        steer("lab", "pause", made.name, "control")
+        assert not reaches_control("n1")
+        steer("lab", "resume", made.name)
         assert reaches_control("n1")
 
         steer("lab", "ssh", made.name, "n1", "--", "sh", "-c", "echo a >/srv/synced; sync")

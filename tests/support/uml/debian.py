@@ -12,9 +12,10 @@ from lab.uml.kernel import DEBIAN
 from tests.support.uml.machine import Machine
 
 ADDRESS = "192.0.2.1"
+# Its network card leads nowhere, and is of a type whose module no node needs.
 _NETWORK = f"""\
-modprobe -d /mnt/kernel dummy numdummies=0
-ip link add lan0 type dummy
+modprobe -d /mnt/kernel ifb numifbs=0
+ip link add lan0 type ifb
 ip address add {ADDRESS}/24 dev lan0
 ip link set lan0 up
 ip route add default via 192.0.2.254

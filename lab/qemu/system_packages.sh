@@ -1,0 +1,1 @@
+../../packaging/system_packages.sh

@@ -1,0 +1,39 @@
+#!/bin/sh
+# Checks the application from the visitor of each node. Runs on a control plane, and waits until the pods are ready.
+#
+#   visit.sh write|read VALUE NODE...
+set -eu
+action=$1 value=$2
+shift 2
+nodes=$*
+
+# In a visitor: the web server of every node shows the value, and the database refuses. The first proves that it is up.
+visit='
+action=$1 value=$2
+shift 2
+[ "$action" = read ] && query= || query=?$value
+for node in "$@"; do
+    for attempt in $(seq 30); do
+        said=$(wget -T 30 -qO- "http://web/cgi-bin/order$query" 2>&1)
+        [ "$said" != "$node has $value" ] || continue 2
+    done
+    echo "no answer from the web server on $node; the last one: $said"
+    exit 1
+done
+! wget -T 5 -qO- http://db:2379/version 2>/dev/null || { echo "the policy lets a visitor into the database"; exit 1; }
+'
+
+visit_all() {
+    pods=$(steer get pods -l app=visitor --field-selector status.phase=Running -o name) || return 1
+    [ "$(echo $pods | wc -w)" = "$(echo $nodes | wc -w)" ] || return 1
+    for pod in $pods; do
+        steer exec "$pod" -- sh -c "$visit" visit "$action" "$value" $nodes || return 1
+    done
+}
+
+deadline=$(($(date +%s) + ${WITHIN_S:-300}))
+until visit_all; do
+    [ "$(date +%s)" -lt $deadline ] || { steer get nodes,pods,pvc -o wide; steer events; exit 1; }
+    sleep 2
+done
+echo "every visitor sees $value"
