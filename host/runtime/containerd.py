@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import platform
+import re
 import shutil
 import tempfile
 import time
@@ -84,6 +85,7 @@ _RUNTIME = """\
 """
 
 CAP_SYS_RESOURCE = 24
+CRUN_FOR_ANY_CONTAINERD = (1, 14, 3)
 
 
 def program() -> str:
@@ -116,7 +118,21 @@ def oci_runtime(*, has_own_cgroup_mounts: bool, cgroups: Path = Path("/sys/fs/cg
     controllers = cgroups / "unified" / "cgroup.controllers"
     # crun refuses a mixture: controllers in both versions.
     is_mixture = not has_own_cgroup_mounts and controllers.exists() and bool(controllers.read_text().strip())
-    return "runc" if is_mixture or shutil.which("crun") is None else "crun"
+    return "runc" if is_mixture or shutil.which("crun") is None or not _crun_fits_containerd() else "crun"
+
+
+def _crun_fits_containerd() -> bool:
+    """Return whether crun accepts containerd's version of the OCI specification. Debian 12's refuses Docker's."""
+    return _version("crun") >= CRUN_FOR_ANY_CONTAINERD or () < _version(program()) < (1, 7)
+
+
+def _version(command: str) -> tuple[int, ...]:
+    """Return the version of a program; empty if it tells none."""
+    try:
+        found = re.search(r"\d+(\.\d+)+", run(command, "--version"))
+    except CommandFailed:
+        return ()
+    return tuple(map(int, found[0].split("."))) if found else ()
 
 
 def configure(node: Machine, *, lower_oom_score: bool, registries: Registries, state: Path | None = None) -> bool:

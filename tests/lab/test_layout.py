@@ -88,3 +88,22 @@ def test_containers_are_started_by_crun_unless_it_refuses_the_cgroups(tmp_path: 
     controllers.write_text("hugetlb\n")
     assert containerd.oci_runtime(has_own_cgroup_mounts=False, cgroups=tmp_path) == "runc"
     assert containerd.oci_runtime(has_own_cgroup_mounts=True, cgroups=tmp_path) == "crun"
+
+
+@pytest.mark.parametrize(
+    ("crun", "daemon", "expected"),
+    [
+        ("1.8.1", "1.6.20~ds1", "crun"),
+        ("1.8.1", "v2.1.9", "runc"),
+        ("1.14.1", "1.7.24", "runc"),
+        ("1.21", "v2.1.9", "crun"),
+    ],
+)
+def test_an_old_crun_is_not_used_with_a_new_containerd(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, crun: str, daemon: str, expected: str
+) -> None:
+    for name, line in (("crun", f"crun version {crun}"), ("containerd", f"containerd containerd/v2 {daemon}")):
+        (tmp_path / name).write_text(f"#!/bin/sh\necho {line}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert containerd.oci_runtime(has_own_cgroup_mounts=True) == expected
