@@ -12,7 +12,7 @@ from pathlib import Path
 from host.certificates import STORE_CLIENT
 from host.machine import Machine
 from host.runtime import containerd
-from host.services.program import Program
+from host.services.program import CONTROL_OOM_SCORE_ADJ, NODE_OOM_SCORE_ADJ, Program
 
 APISERVER_PORT, STORE_PORT, STORE_PEER_PORT = 6443, 2379, 2380
 # Address of each node's DNS server: link-local, so that no query leaves the node.
@@ -161,8 +161,8 @@ def control_plane(control: ControlPlane) -> list[Program]:
         *tls(pki / "controllers.pem", ca),
     )
     return [
-        Program("store", _store(control)),
-        Program("apiserver", apiserver),
+        Program("store", _store(control), oom_score_adj=CONTROL_OOM_SCORE_ADJ),
+        Program("apiserver", apiserver, oom_score_adj=CONTROL_OOM_SCORE_ADJ),
         Program("scheduler", scheduler),
         Program("controllers", controllers),
     ]
@@ -308,10 +308,15 @@ def node(given: Node) -> list[Program]:
         f"--metrics-address={machine.address}:10249",
         *serving,
     )
+    # Containers do not inherit the protection of containerd: the node agent gives each its own score.
     return [
-        Program("containerd", [containerd.program(), "--config", str(machine.home / "containerd.toml")]),
-        Program("nodeagent", nodeagent),
-        Program("netproxy", netproxy),
+        Program(
+            "containerd",
+            [containerd.program(), "--config", str(machine.home / "containerd.toml")],
+            oom_score_adj=NODE_OOM_SCORE_ADJ,
+        ),
+        Program("nodeagent", nodeagent, oom_score_adj=NODE_OOM_SCORE_ADJ),
+        Program("netproxy", netproxy, oom_score_adj=NODE_OOM_SCORE_ADJ),
         Program("dns", service("addons.dns", "dns", f"--address={DNS_ADDRESS}"), niceness=5),
         # It takes a normal priority when it serves, so that it delays neither the start of others nor pods.
         Program("volumes", _volumes(given), niceness=19),

@@ -5,6 +5,9 @@ from __future__ import annotations
 import sys
 from dataclasses import dataclass
 
+# As in Kubernetes: the services of a node go last, and before them critical pods, such as those of a control plane.
+NODE_OOM_SCORE_ADJ, CONTROL_OOM_SCORE_ADJ = -999, -997
+
 
 @dataclass(frozen=True)
 class Program:
@@ -15,12 +18,14 @@ class Program:
         command: the command line.
         stop_wait_s: seconds between SIGTERM and SIGKILL.
         niceness: yields the processor to services with a lower value.
+        oom_score_adj: the lower, the later the kernel's OOM killer takes it; 0: as any other program.
     """
 
     name: str
     command: list[str]
     stop_wait_s: int = 5
     niceness: int = 0
+    oom_score_adj: int = 0
 
     def words(self, log_level: str) -> list[str]:
         """Return the command line with the log level, which Steersman's own services take."""

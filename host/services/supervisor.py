@@ -16,6 +16,7 @@ from typing_extensions import override
 
 from host.deadline import Deadline
 from host.machine import Machine
+from host.services import oom_score
 from host.services.manager import ServiceManager
 from host.services.program import Program, ProgramState
 from host.subprocesses import CommandFailed
@@ -64,6 +65,8 @@ def configuration(machine: Machine, programs: Sequence[Program], *, log_level: s
         # A percent sign begins an expansion in supervisor's files.
         command = shlex.join(program.nice_words(log_level)).replace("%", "%%")
         text += _PROGRAM.format(name=program.name, command=command, logs=machine.logs, stop_wait_s=program.stop_wait_s)
+        if program.oom_score_adj:
+            text += f'environment = {oom_score.VARIABLE}="{program.oom_score_adj}"\n'
     return text
 
 
@@ -118,6 +121,15 @@ class Update:
         return sorted((*self.added, *self.changed, *self.removed))
 
 
+def stopped_services(machine: Machine) -> list[str]:
+    """Return the services that a machine's supervisor does not start by itself.
+
+    Raises:
+        SupervisorAway: the machine is not running.
+    """
+    return [state.name for state in states(machine) if state.state in ("STOPPED", "EXITED", "FATAL")]
+
+
 def read_changes(machine: Machine, reconfigured: Collection[str] = ()) -> Update | None:
     """Reload a running supervisor's configuration file; return None if nothing changed.
 
@@ -166,7 +178,7 @@ class Supervisor(ServiceManager):
         update = read_changes(machine)
         if update is not None:
             restart(update)
-        stopped = [state.name for state in states(machine) if state.state in ("STOPPED", "EXITED", "FATAL")]
+        stopped = stopped_services(machine)
         for name in stopped:
             _call(machine, "supervisor.startProcess", name, False)
         return sorted({*(update.services if update else ()), *stopped})

@@ -11,7 +11,8 @@ from typing import Any
 
 from supervisor import loggers, options, poller, supervisord
 
-from host.services import preload
+from host.services import oom_score, preload
+from host.services.program import NODE_OOM_SCORE_ADJ
 
 LOOK_EVERY_S = 0.1
 
@@ -27,6 +28,9 @@ class PromptPoller(poller.Poller):  # type: ignore[misc]
 class ForkingOptions(options.ServerOptions):  # type: ignore[misc]
     """Runs services as forks of this process, which has imported their modules, without a new interpreter."""
 
+    # For services without a score of their own, which must not inherit the protection of the supervisor.
+    usual_oom_score_adj = 0
+
     def check_execv_args(self, filename: str, words: list[str], status: Any) -> None:
         """Check a command line before the fork that runs it."""
         super().check_execv_args(filename, words, status)
@@ -34,6 +38,7 @@ class ForkingOptions(options.ServerOptions):  # type: ignore[misc]
 
     def execve(self, filename: str, words: list[str], environment: dict[str, str]) -> None:
         """Become a service, in a forked process."""
+        oom_score.adjust(int(environment.pop(oom_score.VARIABLE, self.usual_oom_score_adj)))
         preload.run(words, environment)
         super().execve(filename, words, environment)
 
@@ -51,6 +56,9 @@ def main() -> None:
     """Run supervisord with the arguments of the command line."""
     loggers.Handler.handleError = _drop_record
     poller.Poller = PromptPoller
+    ForkingOptions.usual_oom_score_adj = oom_score.read()
+    # No service is restarted without this process, and a machine of a lab ends with it.
+    oom_score.adjust(NODE_OOM_SCORE_ADJ)
     supervisord.ServerOptions = ForkingOptions
     supervisord.main()
 

@@ -50,7 +50,7 @@ TasksMax=infinity
 WantedBy={target}
 """
 # Containers outlive the runtime, and are in cgroups of their own.
-_RUNTIME = "KillMode=process\nDelegate=yes\nOOMScoreAdjust=-999\n"
+_RUNTIME = "KillMode=process\nDelegate=yes\n"
 
 
 # It is stopped before the services that it is started after.
@@ -164,7 +164,8 @@ def unit(program: Program, log_level: str) -> str:
         command=" ".join(map(quote, program.words(log_level))),
         stop_wait_s=program.stop_wait_s,
         niceness=program.niceness,
-        more=_RUNTIME if program.name == "containerd" else "",
+        more=(_RUNTIME if program.name == "containerd" else "")
+        + (f"OOMScoreAdjust={program.oom_score_adj}\n" if program.oom_score_adj else ""),
     )
 
 

@@ -7,8 +7,10 @@ import sys
 from ipaddress import IPv4Address
 from pathlib import Path
 
+import pytest
+
 from host.machine import Machine
-from host.services import supervisor
+from host.services import oom_score, supervisor
 from host.services.program import Program
 from tests.support.eventually import eventually_sync
 
@@ -33,3 +35,19 @@ def test_services_run_on_while_the_disk_is_full(tmp_path: Path) -> None:
     finally:
         process.terminate()
         process.wait(30)
+
+
+@pytest.mark.root
+def test_a_service_gets_its_own_oom_score_and_others_the_usual_one(tmp_path: Path) -> None:
+    machine = Machine("scores", IPv4Address("127.0.0.1"), tmp_path)
+    script = "cat /proc/self/oom_score_adj; exec catatonit -P"
+    # Raising a score needs no capability, and goes the same way as lowering it.
+    programs = [Program("own", ["sh", "-c", script], oom_score_adj=777), Program("usual", ["sh", "-c", script])]
+    services = supervisor.Supervisor(machine)
+    services.apply(programs, log_level="info")
+    try:
+        assert eventually_sync(lambda: services.last_words("own"), 30) == "777"
+        assert eventually_sync(lambda: services.last_words("usual"), 30) == str(oom_score.read())
+    finally:
+        supervisor._call(machine, "supervisor.shutdown")
+        eventually_sync(lambda: not (tmp_path / "supervisord.pid").exists(), 30)

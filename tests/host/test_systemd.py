@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from host.services import command_lines
 from host.services.program import Program
 from host.services.systemd import TARGET, quote, unit
+from host.settings import MachineSettings
 
 
 def test_a_unit_has_the_command_line_word_by_word() -> None:
@@ -31,3 +33,10 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
         paths[-1].write_text(unit(Program(name, [sys.executable, "-m", name], niceness=5), "info"))
     done = subprocess.run(["systemd-analyze", "verify", *paths], capture_output=True, text=True, check=False)
     assert done.returncode == 0 and "steersman" not in done.stderr, done.stderr
+
+
+def test_the_services_that_a_cluster_cannot_lose_are_protected_from_the_oom_killer() -> None:
+    machine = MachineSettings("a", "10.0.0.1", members={"a": "10.0.0.1"})
+    programs = [*machine.control_programs, *command_lines.node(machine.node)]
+    protected = {each.name for each in programs if "\nOOMScoreAdjust=-99" in unit(each, "info")}
+    assert protected == {"store", "apiserver", "containerd", "nodeagent", "netproxy"}
