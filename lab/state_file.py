@@ -38,7 +38,7 @@ class LabSettings:
     offline: bool = False
     cloud: bool = True
     dual_stack: bool = False
-    proxy_mode: str = "iptables"
+    proxy_mode: str = "auto"
     registry_port: int | None = None
     listen: str = ""
     registries: str = ""
@@ -115,6 +115,8 @@ def parse(text: str) -> tuple[Lab, LabSettings]:
         content = json.loads(text)
         known = {field.name: content[field.name] for field in fields(LabSettings) if field.name in content}
         known["addons"] = tuple(map(str, known.get("addons", ())))
+        # A lab from before this setting keeps its mode.
+        known.setdefault("proxy_mode", "iptables")
         controls = int(content.get("control_planes", 1))
         return Lab(content["name"], int(content["nodes"]), control_planes=controls), LabSettings(**known)
     except (KeyError, TypeError) as error:

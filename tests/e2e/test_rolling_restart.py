@@ -21,17 +21,17 @@ CLIENT = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
 
 @pytest.mark.parametrize(
     "mode",
-    # tests/host/test_debian.py has the mode ipvs, which needs a kernel of its own.
-    ["iptables", pytest.param("nftables", marks=pytest.mark.long), pytest.param("userspace", marks=pytest.mark.long)],
+    # tests/host/test_debian.py has the mode ipvs, which needs a kernel of its own. Here auto is nftables.
+    ["auto", pytest.param("iptables", marks=pytest.mark.long), pytest.param("userspace", marks=pytest.mark.long)],
 )
 def test_no_request_is_lost(cluster: World, tmp_path: Path, mode: str) -> None:
-    if mode != "iptables":
+    if mode != "auto":
         cluster.up("--proxy-mode", mode)
     try:
         restart_under_traffic(cluster, tmp_path)
     finally:
-        if mode != "iptables":
-            cluster.up("--proxy-mode", "iptables")
+        if mode != "auto":
+            cluster.up("--proxy-mode", "auto")
 
 
 def restart_under_traffic(cluster: World, folder: Path) -> None:
