@@ -131,7 +131,7 @@ def init(
     from host.addons import cluster as addon_cluster
     from host.commands import addons as addon_commands
     from host.commands import preflight
-    from host.commands.admin import save_context
+    from host.commands.admin import explain_sudo, save_context, steer_command
     from host.commands.token import print_join_commands
     from host.progress import Progress
 
@@ -180,7 +180,8 @@ def init(
                 click.echo(f"This machine is a control plane of the cluster {chosen.cluster.name!r}; {what}.")
                 return
             click.echo(f"\nThe cluster {chosen.cluster.name!r} is up. steer uses it ({config}):\n")
-            click.echo("  steer get nodes\n")
+            click.echo(f"  {steer_command()} get nodes\n")
+            explain_sudo()
             runner.run(print_join_commands(chosen))
 
 

@@ -39,7 +39,7 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
 
     from host import lock, settings
     from host.commands import preflight
-    from host.commands.admin import save_context
+    from host.commands.admin import explain_sudo, save_context
     from host.membership import join as joining
     from host.membership.join_token import JoinToken
     from host.progress import Progress
@@ -72,6 +72,7 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
         final = settings.read()
         if final is not None and final.is_control_plane:
             click.echo(f"steer uses the cluster here too ({save_context(ctx, final)}).")
+            explain_sudo()
             if len(final.members) % 2 == 0:
                 click.echo(
                     f"It has {len(final.members)} control planes. An even number survives no more failures than one "

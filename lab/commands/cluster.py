@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -136,7 +135,7 @@ Examples:
 @click.option(
     "--proxy-mode",
     type=click.Choice(["auto", "iptables", "ipvs", "nftables", "userspace"]),
-    help="How nodes forward traffic to Services.  [default: iptables, or as before]",
+    help="How nodes forward traffic to Services.  [default: auto, or as before]",
 )
 @click.option(
     "--registry-port",
@@ -206,6 +205,7 @@ def up(
     """
     from steersman.server import logs
 
+    from host.commands.admin import explain_sudo
     from host.progress import Progress
     from lab import gateway, preflight, registry, state_file
     from lab.commands.addons import write_objects
@@ -265,6 +265,7 @@ def up(
             else:
                 click.echo(f"The cluster {name!r} is already running; nothing was changed.")
             _warn_of_failures(lab)
+            explain_sudo()
             if changed.get("listen"):
                 click.echo(
                     f"Other computers reach the cluster at {settings.listen}, as its administrators, with the client "
@@ -387,7 +388,8 @@ def _demo(lab: Lab, progress: Progress, runner: asyncio.Runner) -> None:
 
 
 def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
-    steer = Path(sys.argv[0])
+    from host.commands.admin import steer_command
+
     chosen = "" if name == NAME else f" --name {name}"
     steps = [
         ("get pods -A -o wide", "list pods with their nodes"),
@@ -404,18 +406,11 @@ def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
         ),
         (f"down{chosen}", "delete the cluster and its data"),
     ]
-    shown = steer.name if str(steer.parent) in os.environ.get("PATH", "").split(":") else _short(steer)
+    shown = steer_command()
     click.echo("\nNext:")
     width = max(len(words) for words, _ in steps)
     for words, why in steps:
         click.echo(f"  {shown} {words:<{width}}   # {why}")
-
-
-def _short(path: Path) -> str:
-    try:
-        return str(path.resolve().relative_to(Path.cwd()))
-    except ValueError:
-        return str(path)
 
 
 @click.command(epilog="\b\nExamples:\n  steer down\n  steer down --name second")
