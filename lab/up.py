@@ -89,6 +89,8 @@ def bring_up(
         if machine.name in cut_off:
             process_tree.end(machine, grace_s=END_GRACE_S)
     running = [machine for machine in lab.machines if supervisor.is_running(machine)]
+    for machine in running:
+        reconfigured[machine.name] += supervisor.stopped_services(machine)
     updates = [
         update for machine in running if (update := supervisor.read_changes(machine, reconfigured[machine.name]))
     ]
