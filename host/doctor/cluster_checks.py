@@ -78,8 +78,10 @@ async def check_cluster(api: Api, context: Context, names: Sequence[str], report
         await probes.open()
         await _try_data_path(api, probes, tried, report)
         await probes.delete()
-        await clocks.wait([node.metadata.name for node in ready])
-        report(diagnosis.of_clocks(clocks.ahead_s, [node.metadata.name for node in ready]))
+        renewing = [node.metadata.name for node in ready]
+        await clocks.wait(renewing)
+        report(diagnosis.of_clocks(clocks.ahead_s, renewing))
+        # Pods on a node that has failed stay until it is back.
         if not await probes.wait_until_deleted():
             stays = f"the namespace {probes.namespace} is still terminating; steer get pods,pvc -n {probes.namespace}"
             report(Finding("cleanup", warnings=[stays]))
@@ -120,8 +122,10 @@ async def _try_data_path(api: Api, probes: Probes, nodes: Sequence[Node], report
         for number, service in enumerate(services)
         if (address := outcomes[name_of(SERVER, number)].address)
     ]
-    apiservers = await _apiserver_ports(api, nodes)
-    ports = {each.number: ports_for(nodes[each.number], nodes, apiservers) for each in servers}
+    apiservers = await _apiserver_ports(api)
+    # The ports of a machine that has failed meanwhile are not closed by a firewall.
+    alive = [nodes[each.number] for each in servers]
+    ports = {each.number: ports_for(nodes[each.number], alive, apiservers) for each in servers}
     has_class = await _has_storage_class(api)
     pods: list[Pod] = []
     for each in servers:
@@ -183,15 +187,18 @@ def ports_for(source: Node, nodes: Sequence[Node], apiservers: Sequence[Port]) -
     return ports
 
 
-async def _apiserver_ports(api: Api, nodes: Sequence[Node]) -> list[Port]:
-    """Return the ports of the apiservers, also of those that do not run on a node."""
+async def _apiserver_ports(api: Api) -> list[Port]:
+    """Return the ports of the apiservers, except on nodes that are not ready. Those of a lab are not on nodes."""
+    nodes = await api.nodes.list()
     names = {_address(node): node.metadata.name for node in nodes}
+    failed = {_address(node) for node in nodes if not is_ready(node)}
     slices = await api.endpointslices.list(namespace="default", label_selector="kubernetes.io/service-name=kubernetes")
     return [
         Port(names.get(address, address), address, port.port, "apiserver")
         for each in slices
         for endpoint in each.endpoints
         for address in endpoint.addresses
+        if address not in failed
         for port in each.ports
     ]
 

@@ -197,8 +197,8 @@ def of_services(results: Sequence[Results], *, is_local: bool) -> Finding | None
         if not _reaches(source, target):
             return "the pod behind it is not reached either, see pod to pod"
         return (_lost_bridge_filter(source) if source is target else "") or (
-            "the pod answers, but its Service has no rules; see with steer status that netproxy runs on the first "
-            "node and the controllers on a control plane, and read their logs"
+            "the pod answers, but its Service has no rules; see with steer status that netproxy runs on the "
+            "client's node and the controllers on a control plane, and read their logs"
         )
 
     pairs = [each for each in _pairs(results, "service") if (each[0] is each[1]) == is_local]

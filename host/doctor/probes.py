@@ -20,18 +20,22 @@ from steersman.rules.conditions import condition
 
 from host.deadline import Deadline, wait_for
 from host.doctor import probe_objects as objects
+from host.services.readiness import why_not_ready
 
 M = TypeVar("M", Pod, Service, NetworkPolicy, PersistentVolumeClaim)
 T = TypeVar("T")
 
-# Idle time without a step of any pod. After a warning about a pod, `Probes.patience_s` counts instead.
-STEP_S = 180.0
+# Time without a step of any pod: while this machine is idle, and at most. After a warning about a pod,
+# `Probes.patience_s` counts instead.
+STEP_S, STEP_MAX_S = 180.0, 600.0
+# Pods that take longer may be on a node that has failed since it was chosen.
+NODE_CHECK_S = 5.0
 # A probe is repeated for some multiples of the time that the first pods took to start.
 PATIENCE_FACTOR, PATIENCE_MIN_S, PATIENCE_MAX_S = 3, 10, 120
 FIRST_PATIENCE_S = 45
 POLL_MIN_S, POLL_MAX_S = 0.2, 3.0
 ATTEMPTS_MAX = 3
-DELETION_S = 60.0
+DELETION_S = 30.0
 
 
 @dataclass(frozen=True)
@@ -121,7 +125,7 @@ class Probes:
         steps: set[tuple[str, str, str]] = set()
         # By pod: the last warning, and the time of the first one since the pod's last step.
         warnings: dict[str, tuple[str, float]] = {}
-        began_s = stepped_s = time.monotonic()
+        began_s = stepped_s = checked_s = time.monotonic()
         deadline = Deadline(STEP_S)
         while pending:
             await asyncio.sleep(min(max((time.monotonic() - began_s) / 10, POLL_MIN_S), POLL_MAX_S))
@@ -137,7 +141,12 @@ class Probes:
                 if (outcome := outcome_of(pod)) is not None:
                     outcomes[name] = outcome
                     del pending[name]
-            is_over = deadline.has_passed()
+            is_over = deadline.has_passed() or deadline.waited_s > STEP_MAX_S
+            if now_s - max(stepped_s, checked_s) > NODE_CHECK_S:
+                checked_s = now_s
+                for name, problem in (await self._on_failed_nodes(pending)).items():
+                    outcomes[name] = Outcome(problem)
+                    del pending[name]
             waiting = [name for name, pod in pending.items() if pod.status.phase != "Running"]
             for name, text in (await self._warnings(waiting)).items():
                 warnings[name] = (text, warnings.get(name, ("", now_s))[1])
@@ -147,6 +156,18 @@ class Probes:
                     outcomes[name] = Outcome(text or _why_pending(pending[name]))
                     del pending[name]
         return outcomes, stepped_s
+
+    async def _on_failed_nodes(self, pods: Mapping[str, Pod]) -> dict[str, str]:
+        """Return the problem of each pod whose node is not ready."""
+        reasons = {}
+        for node in {pod.spec.node_name for pod in pods.values()} - {""}:
+            with suppress(errors.NotFound, errors.DeadlineExceeded, errors.Unavailable):
+                reasons[node] = why_not_ready(await self._api.nodes.get(node))
+        return {
+            name: f"the node is no longer ready ({reason})"
+            for name, pod in pods.items()
+            if (reason := reasons.get(pod.spec.node_name))
+        }
 
     async def _warnings(self, names: Sequence[str]) -> dict[str, str]:
         """Return the last warning about each of some pods, or about its claim, which has the same name."""
@@ -184,7 +205,8 @@ class Probes:
     async def wait_until_deleted(self) -> bool:
         """Return whether the namespace disappears."""
         try:
-            await wait_for(self._api.namespaces.wait(self.namespace, until.deleted()), Deadline(DELETION_S))
+            async with asyncio.timeout(DELETION_S + 2 * self.patience_s):
+                await self._api.namespaces.wait(self.namespace, until.deleted())
         except TimeoutError:
             return False
         return True

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -9,7 +10,8 @@ from collections.abc import Iterator
 import pytest
 
 from host.services import supervisor
-from tests.e2e.cluster import STEER, World, world
+from tests.e2e.cluster import STEER, World, cut_power, world
+from tests.faults.cluster.faults import WrongClock, remove_shared_memory
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
@@ -69,7 +71,6 @@ def test_planted_faults_are_named_with_their_remedies(lab: World) -> None:
 
     lines = examine(lab, 1)
 
-    print(*lines.values(), sep="\n")
     assert "the service dns of n1 is stopped; steer up" in lines["services"]
     assert "TCP port 10250 (node agent) of n2 is closed to n1; open it" in lines["ports"]
     assert "no connection from n1 to n2, n2 to n1: a firewall drops forwarded" in lines["pod to pod across nodes"]
@@ -80,3 +81,23 @@ def test_planted_faults_are_named_with_their_remedies(lab: World) -> None:
     assert "n1" not in lines["claim"].partition("(")[0]
     assert not failed(lines) & {"pods", "pod to pod on one node", "nodes", "clocks"}
     assert not leftovers(lab)
+    assert "starting n1/dns, n1/netproxy, n2/volumes" in lab.up().err
+
+
+@pytest.mark.long
+def test_a_wrong_clock_and_a_node_that_has_just_lost_power_are_named() -> None:
+    with world(2) as made:
+        made.up("--nodes", "2", "--no-cloud")
+        first, second = made.lab.nodes
+        wrong = WrongClock(first, 600)
+        wrong.inject(made)
+        try:
+            eventually_sync(lambda: made.process_of(first, "addons.local_volumes"), 120)
+            cut_power(made, second)
+            lines = examine(made, 1)
+        finally:
+            remove_shared_memory(first)
+        assert re.match(r"✗ clocks: the clock of n1 is (59\d|600) s ahead of this machine's", lines["clocks"])
+        assert "no service of n2 runs" in lines["services"]
+        assert "n2 not ready" in lines["nodes"] or "n2: the node is no longer ready" in lines["pods"]
+        assert "ports" not in failed(lines)
