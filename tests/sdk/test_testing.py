@@ -137,6 +137,7 @@ def test_two_nodes_of_one_name_are_one_too_many() -> None:
     run_virtual(main())
 
 
+@pytest.mark.filterwarnings("error::RuntimeWarning")
 def test_virtual_time_stops_while_a_thread_works() -> None:
     async def main() -> float:
         loop = asyncio.get_running_loop()

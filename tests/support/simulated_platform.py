@@ -20,7 +20,7 @@ from typing import NoReturn
 
 _LINUX_ONLY = "os.memfd_create os.MFD_CLOEXEC os.O_PATH os.fdatasync time.CLOCK_BOOTTIME socket.TCP_USER_TIMEOUT"
 _POSIX_ONLY = """
-    os.O_NOFOLLOW os.O_DIRECTORY os.O_CLOEXEC os.O_NONBLOCK os.fchmod os.chown os.getuid os.geteuid os.killpg os.statvfs
+    os.O_NOFOLLOW os.O_DIRECTORY os.O_CLOEXEC os.fchmod os.chown os.getuid os.geteuid os.killpg os.statvfs
     signal.SIGALRM signal.SIGWINCH signal.SIGHUP signal.SIGPIPE signal.alarm socket.AF_UNIX time.clock_gettime
 """
 ABSENT_NAMES = {"macOS": f"{_LINUX_ONLY} socket.TCP_KEEPIDLE", "Windows": f"{_LINUX_ONLY} {_POSIX_ONLY}"}

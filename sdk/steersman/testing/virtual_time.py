@@ -62,6 +62,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         future.add_done_callback(self._thread_done)
         return future
 
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        """Wait for the executor's threads without the timeout of Python 3.12, which would pass at once."""
+        await super().shutdown_default_executor()
+
     def _thread_done(self, _future: asyncio.Future[Any]) -> None:
         self.threads -= 1
 
