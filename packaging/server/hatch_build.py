@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 from pathlib import Path
+from typing import cast
 
 from hatchling.builders.config import BuilderConfig
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
@@ -22,8 +23,10 @@ class ContentHook(BuildHookInterface[BuilderConfig]):
     def initialize(self, version: str, build_data: dict[str, object]) -> None:
         """Generate the code of proto/ where it is needed, and name the content."""
         project = Path(self.root).resolve()
+        # For an sdist it has pyproject.toml already.
+        included = cast("dict[str, str]", build_data["force_include"])
         if (project / "PKG-INFO").exists():
-            build_data["force_include"] = {str(project / name): name for name in CONTENT}
+            included |= {str(project / name): name for name in CONTENT}
             return
         repository = project.parent.parent
         subprocess.run([sys.executable, "-X", "utf8", repository / "tools" / "generate.py"], check=True)
@@ -31,4 +34,4 @@ class ContentHook(BuildHookInterface[BuilderConfig]):
             # Copies would shadow the source, whose path `dev-mode-dirs` has.
             build_data["force_include_editable"] = {str(repository / EXAMPLE): EXAMPLE}
         else:
-            build_data["force_include"] = {str(repository / source): name for name, source in CONTENT.items()}
+            included |= {str(repository / source): name for name, source in CONTENT.items()}
