@@ -108,7 +108,7 @@ async def test_pods_work_behind_a_firewall_that_drops_by_default(
     assert await is_blocked(machine.neighbour, NODE, 53)
     assert await is_blocked(client, NODE, 25), "the administrator's own rule must hold"
     if mode.name != "ipvs":
-        # The kernel of the virtual machine with IPVS cannot enforce policies.
+        # Debian's User-Mode Linux, in which this mode is tested, lacks the modules of nftables that policies need.
         await isolate_web(plane)
         await eventually(lambda: is_blocked(client, SERVER))
         assert await is_blocked(client, CLUSTER_IP)
