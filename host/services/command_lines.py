@@ -308,12 +308,13 @@ def node(given: Node) -> list[Program]:
         f"--metrics-address={machine.address}:10249",
         *serving,
     )
-    # Containers do not inherit the protection of containerd: the node agent gives each its own score.
+    # Containers get their own OOM scores, but crun leaves containerd's to the commands of exec and of probes.
+    is_inherited = containerd.oci_runtime(has_own_cgroup_mounts=bool(machine.namespace)) == "crun"
     return [
         Program(
             "containerd",
             [containerd.program(), "--config", str(machine.home / "containerd.toml")],
-            oom_score_adj=NODE_OOM_SCORE_ADJ,
+            oom_score_adj=0 if is_inherited else NODE_OOM_SCORE_ADJ,
         ),
         Program("nodeagent", nodeagent, oom_score_adj=NODE_OOM_SCORE_ADJ),
         Program("netproxy", netproxy, oom_score_adj=NODE_OOM_SCORE_ADJ),

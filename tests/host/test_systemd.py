@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from host.runtime import containerd
 from host.services import command_lines
 from host.services.program import Program
 from host.services.systemd import TARGET, quote, unit
@@ -39,4 +40,5 @@ def test_the_services_that_a_cluster_cannot_lose_are_protected_from_the_oom_kill
     machine = MachineSettings("a", "10.0.0.1", members={"a": "10.0.0.1"})
     programs = [*machine.control_programs, *command_lines.node(machine.node)]
     protected = {each.name for each in programs if "\nOOMScoreAdjust=-99" in unit(each, "info")}
-    assert protected == {"store", "apiserver", "containerd", "nodeagent", "netproxy"}
+    assert protected - {"containerd"} == {"store", "apiserver", "nodeagent", "netproxy"}
+    assert ("containerd" in protected) == (containerd.oci_runtime(has_own_cgroup_mounts=False) == "runc")
