@@ -94,8 +94,9 @@ def failed_trials(trials: Iterable[Trial]) -> list[str]:
         try:
             run(*command)
         except CommandFailed as error:
+            reason = error.output.strip().partition("\n")[0] or "refused"
             place = " in the kernel" if shutil.which(command[0]) else ""
-            missing.append(f"{what}{place} ({error.output.strip() or 'refused'})")
+            missing.append(f"{what}{place} ({reason})")
     return missing
 
 

@@ -42,7 +42,7 @@ def steer_command() -> str:
     shown = str(steer)
     if str(steer.parent) in os.environ.get("PATH", "").split(":"):
         shown = steer.name
-    elif steer.resolve().is_relative_to(Path.cwd()):
+    elif Path.cwd() != Path("/") and steer.resolve().is_relative_to(Path.cwd()):
         shown = str(steer.resolve().relative_to(Path.cwd()))
     return f"sudo {shown}" if _sudo_user() else shown
 

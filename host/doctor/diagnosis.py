@@ -112,8 +112,10 @@ def of_pods(problems: Mapping[str, str], tried: Sequence[str]) -> Finding:
     return Finding("pods", f"they start on {listed(tried)}", failures)
 
 
-def of_ports(results: Sequence[Results]) -> Finding:
-    """Name the TCP ports that are closed between machines."""
+def of_ports(results: Sequence[Results]) -> Finding | None:
+    """Name the TCP ports that are closed between machines; None if none was tried."""
+    if not any(each.ports or each.agent_problem for each in results):
+        return None
     closed: dict[Port, dict[str, str]] = {}
     for each in results:
         for port, result in each.ports.items():
