@@ -29,6 +29,8 @@ _MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
 _CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
 _LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 _EPOCH = "1970-01-01T00:00:00Z"
+# install.sh puts it there if the machine has Debian's dynamically linked busybox, which the static package would remove.
+STATIC_BUSYBOX = Path("/usr/local/lib/steersman/busybox")
 
 
 class ImageSourceError(Exception):
@@ -169,12 +171,13 @@ def layout(name: str, layers: Sequence[bytes], config: ImageConfig, *, architect
     return layer(files)
 
 
-def busybox(program: Path = Path("/bin/busybox"), *, name: str = BUSYBOX) -> bytes:
+def busybox(program: Path | None = None, *, name: str = BUSYBOX) -> bytes:
     """Return an image of Debian's static busybox: a link for every applet, root and nobody as users, `sh` as command.
 
     Raises:
         ImageSourceError: the program is missing or does not list its applets.
     """
+    program = program or (STATIC_BUSYBOX if STATIC_BUSYBOX.exists() else Path("/bin/busybox"))
     content = _program(program, "busybox-static")
     try:
         listed = subprocess.run([program, "--list"], capture_output=True, check=True, text=True, timeout=10)
@@ -217,6 +220,11 @@ def _program(path: Path, package: str) -> bytes:
         raise ImageSourceError(path, package, error.strerror or str(error)) from error
     if not content.startswith(b"\x7fELF"):
         raise ImageSourceError(path, package, "it is not an ELF program")
+    # The path of the dynamic loader follows the ELF headers.
+    if b"/ld-" in content[:4096]:
+        raise ImageSourceError(
+            path, package, "it needs libraries, which the image lacks; ./install.sh gets a static one"
+        )
     return content
 
 

@@ -29,7 +29,9 @@ def execute(machine: Machine, command: str) -> dict[str, object]:
                     connection.sendall(json.dumps({"execute": each}).encode())
                     # Skip the greeting and events.
                     replies = (reply for reply in map(json.loads, lines) if "return" in reply or "error" in reply)
-                    reply = next(replies, {"error": {"desc": "QEMU closed the connection"}})
+                    reply = next(replies, None)
+                    if reply is None:
+                        raise ConnectionResetError("the connection was closed")
                     if "error" in reply:
                         raise CommandFailed([machine.name, command], reply["error"]["desc"])
                     result = reply["return"]

@@ -46,7 +46,8 @@ def add_docker_and_ufw(lab, machine):
         machine,
         f"""
         apt-get -qq update
-        DEBIAN_FRONTEND=noninteractive apt-get -qq -y install --no-install-recommends docker.io docker-cli ufw >/dev/null
+        export DEBIAN_FRONTEND=noninteractive
+        apt-get -qq -y install --no-install-recommends docker.io docker-cli ufw >/dev/null
         ufw allow 22/tcp
         {ports}
         ufw --force enable

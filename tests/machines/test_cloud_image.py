@@ -13,8 +13,7 @@ pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.m
 
 # In the mounted image: a boot loader, and the registries of the simulated network. `$1` is the CA of that for images.
 FINISH = f"""
-printf 'default linux\\nlabel linux\\nkernel /vmlinuz\\nappend initrd=/initrd.img root=/dev/vda ro console=ttyS0 quiet\\n' \\
-    >/boot/extlinux.conf
+echo 'default /vmlinuz initrd=/initrd.img root=/dev/vda ro console=ttyS0 quiet' >/boot/extlinux.conf
 extlinux --install /boot
 printf '%s' "$1" | tee /usr/local/share/ca-certificates/internet.crt >>/etc/ssl/certs/ca-certificates.crt
 {mirror.settings(ADDRESS)}
