@@ -21,7 +21,8 @@ def enter(machine_cgroup: str, mount: Path = MOUNT) -> None:
     """Move this process to the services of a machine. Where the kernel refuses, it stays where it is."""
     parts = [*machine_cgroup.strip("/").split("/"), SERVICES]
     if (mount / "cgroup.controllers").exists():
-        _enter(mount, parts, controllers=("cpu", "memory", "pids"))
+        # CPU time is counted without its controller, with which niceness would not hold between machines that start.
+        _enter(mount, parts, controllers=("memory",))
         return
     for name in ("cpuacct", "memory", *(("systemd", "unified") if SYSTEMD.is_dir() else ())):
         if (mount / name / "cgroup.procs").exists():
