@@ -41,7 +41,7 @@ def test_a_lab_outlives_its_login_and_an_oom_kill_takes_the_whole_container(tmp_
         {STEER} apply -f {tmp_path}/pods.yaml
         {STEER} wait pod/worker --for 'jsonpath={{.status.phase}}=Failed' --timeout 300s
         echo "reason: $({STEER} get pod worker -o 'jsonpath={{.status.containerStatuses[0].state.terminated.reason}}')"
-        {STEER} top nodes
+        timeout 300 sh -c 'until {STEER} top nodes | grep Mi; do :; done'
         {STEER} down
         echo "cgroups left: $(ls /sys/fs/cgroup | grep -c steersman)"
         """,
