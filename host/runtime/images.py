@@ -29,7 +29,7 @@ _MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
 _CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
 _LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 _EPOCH = "1970-01-01T00:00:00Z"
-# install.sh puts it there if the machine has Debian's dynamically linked busybox, which the static package would remove.
+# install.sh puts it there if the machine has Debian's dynamic busybox, which the static package would remove.
 STATIC_BUSYBOX = Path("/usr/local/lib/steersman/busybox")
 
 
