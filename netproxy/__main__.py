@@ -93,7 +93,7 @@ def add_node_flags(node: argparse._ArgumentGroup) -> None:
         "--network-policies",
         action=argparse.BooleanOptionalAction,
         default=True,
-        help="enforce NetworkPolicies for the pods of this node, with nftables in every proxy mode",
+        help="enforce NetworkPolicies for the pods of this node, in every proxy mode",
     )
     node.add_argument(
         "--open-firewall",

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import gc
 from collections.abc import Callable, Coroutine, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -31,7 +30,7 @@ from netproxy.announcer.loop import announce, announce_by_bgp
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork
 from netproxy.health import HealthPorts
-from netproxy.host import addresses, firewall, firewalld, kernel, modes, network, nftables, tunnel
+from netproxy.host import addresses, firewall, firewalld, kernel, modes, network, policy_rules, tunnel
 from netproxy.host.firewall import IptablesFirewall
 from netproxy.host.firewalld import Firewalld
 from netproxy.host.iptables import NoIptablesError
@@ -41,9 +40,7 @@ from netproxy.host.pod_routes import Route
 from netproxy.host.subprocesses import ProgramError
 from netproxy.host_monitor import HostMonitor
 from netproxy.metrics import Metrics
-from netproxy.policy.enforcer import PolicyEnforcer
-from netproxy.policy.isolation import Isolation
-from netproxy.policy.nft_policies import table_input
+from netproxy.policy.enforcer import PolicyEnforcer, PolicyRules
 from netproxy.proxier import Proxier, SyncPeriods
 from netproxy.rpc.rules import SERVICE, RulesService
 from netproxy.rules import kernel_settings
@@ -115,18 +112,16 @@ def _informers(api: Api, clock: Clock) -> Informers:
     )
 
 
-def _enforcers(settings: NetproxySettings, api: Api, clock: Clock) -> Iterator[PolicyEnforcer]:
-    if settings.network_policies:
-        yield PolicyEnforcer(
-            api,
-            settings.node_name,
-            clock,
-            apply=nftables.apply,
-            is_in_force=nftables.has_policies,
-            families=[options.family for options in settings.options],
-            has_ipv6=IPV6_ADDRESSES.exists(),
-            check_s=settings.periods.canary_s,
-        )
+def _enforcer(settings: NetproxySettings, api: Api, clock: Clock, rules: PolicyRules) -> PolicyEnforcer:
+    return PolicyEnforcer(
+        api,
+        settings.node_name,
+        clock,
+        rules=rules,
+        families=[options.family for options in settings.options],
+        has_ipv6=IPV6_ADDRESSES.exists(),
+        check_s=settings.periods.canary_s,
+    )
 
 
 def _kernel_monitor(settings: NetproxySettings, backends: Sequence[RuleBackend], clock: Clock) -> HostMonitor:
@@ -190,11 +185,10 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
     registry, clock, health_ports = CollectorRegistry(), RealClock(), HealthPorts()
     kernel_monitor = _kernel_monitor(settings, backends, clock)
     await kernel_monitor.check()
-    monitors: list[HostMonitor | PolicyEnforcer] = [
-        kernel_monitor,
-        *_firewall_monitors(settings, clock),
-        *_enforcers(settings, api, clock),
-    ]
+    monitors: list[HostMonitor | PolicyEnforcer] = [kernel_monitor, *_firewall_monitors(settings, clock)]
+    if settings.network_policies:
+        rules = await policy_rules.select(settings.iptables_prefix, settings.options[0].family)
+        monitors.append(_enforcer(settings, api, clock, rules))
     services, slices, nodes = informers = _informers(api, clock)
     slices.on_change(ApiserverAddresses(api, context, settings.config).note)
     apply_routes = network.apply_routes if settings.pod_routes else _no_routes
@@ -326,10 +320,7 @@ async def clean_up(iptables_prefix: str) -> None:
         for family in FAMILIES:
             for backend in await modes.others("", iptables_prefix, family):
                 await backend.remove()
-            with suppress(ProgramError):
-                # Without nft there are no policies.
-                if await nftables.has_policies(family):
-                    await nftables.apply(table_input(Isolation(), family))
+            await policy_rules.remove(iptables_prefix, family)
             for address in await addresses.held_addresses(family):
                 await addresses.release(address, await addresses.device_with(address))
             await network.apply_routes(family, frozenset())

@@ -28,7 +28,10 @@ VOLUME_MODULES = {"xfs": "claims get no volumes", "loop": "claims get no volumes
 VOLUME_PROGRAMS = {"mkfs.xfs": "xfsprogs", "mkfs.ext4": "e2fsprogs"}
 # By what is lost without them.
 OPTIONAL_TRIALS: Mapping[str, Trial] = {
-    "NetworkPolicies are not enforced": (["unshare", "--net", "nft", "add table ip trial"], "nftables"),
+    "NetworkPolicies and Services are slower with many pods": (
+        ["unshare", "--net", "nft", "add table ip trial"],
+        "nftables",
+    ),
     "pods of nodes in different networks cannot reach each other": (
         ["unshare", "--net", "ip", "link", "add", "trial0", "type", "vxlan", "id", "1", "dstport", "8472"],
         "VXLAN",

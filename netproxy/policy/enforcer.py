@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from typing import NamedTuple, Protocol
 
 import structlog
 from steersman.client import Api
@@ -16,12 +17,28 @@ from steersman.retry import Backoff
 
 from netproxy.host.subprocesses import ProgramError
 from netproxy.policy.isolation import Isolation, compile_isolation
-from netproxy.policy.nft_policies import table_input
 from netproxy.rules.family import FAMILIES, IPV6, Family
 
 log = structlog.get_logger(__name__)
 
 FAILURES_TOLERATED = 2
+
+
+class FamilyIsolation(NamedTuple):
+    """The desired rules of an IP family; `nft_policies.table_input` explains the attributes."""
+
+    isolation: Isolation
+    closes_link_local: bool = False
+
+
+class PolicyRules(Protocol):
+    """The rules of NetworkPolicies in the kernel. The methods raise ProgramError."""
+
+    async def apply(self, desired: Mapping[Family, FamilyIsolation]) -> None:
+        """Replace the rules of some IP families."""
+
+    async def is_in_force(self, family: Family) -> bool:
+        """Return whether the kernel has rules for an IP family."""
 
 
 class PolicyEnforcer:
@@ -37,8 +54,7 @@ class PolicyEnforcer:
         node_name: str,
         clock: Clock,
         *,
-        apply: Callable[[str], Awaitable[object]],
-        is_in_force: Callable[[Family], Awaitable[bool]],
+        rules: PolicyRules,
         families: Sequence[Family],
         has_ipv6: bool,
         check_s: float,
@@ -49,16 +65,14 @@ class PolicyEnforcer:
             api: client of the node's proxy.
             node_name: name of the node.
             clock: the clock.
-            apply: applies the input of `nft -f`.
-            is_in_force: tells whether the kernel has the policies' rules for an IP family.
+            rules: the kernel's rules.
             families: the IP families of pods.
             has_ipv6: whether pods may have link-local addresses, also in a cluster without IPv6.
             check_s: interval of checks whether another program removed the rules.
         """
         self._node_name = node_name
         self._clock = clock
-        self._apply = apply
-        self._is_in_force = is_in_force
+        self._rules = rules
         self._families = families
         self._tables = [family for family in FAMILIES if family in families or (has_ipv6 and family is IPV6)]
         self._check_s = check_s
@@ -70,7 +84,7 @@ class PolicyEnforcer:
         self._namespaces.on_change(lambda _old, _new: self._changed.set())
         self._pods.on_change(self._pod_changed)
         self.problems: Sequence[str] = ()
-        self._installed = ""
+        self._installed: Mapping[Family, FamilyIsolation] | None = None
         self._isolating: set[Family] = set()
         """IP families for which the kernel must have rules, because policies isolate pods of this node."""
 
@@ -116,11 +130,11 @@ class PolicyEnforcer:
                 async with asyncio.timeout(self._check_s):
                     await self._changed.wait()
             if not self._changed.is_set() and await self._families_in_force() != self._isolating:
-                self._installed = ""
+                self._installed = None
                 return
 
     async def _families_in_force(self) -> set[Family]:
-        return {family for family in self._tables if await self._is_in_force(family)}
+        return {family for family in self._tables if await self._rules.is_in_force(family)}
 
     async def _must_clean_up(self) -> bool:
         try:
@@ -133,16 +147,13 @@ class PolicyEnforcer:
         objects = (self._policies.shared.list(), self._pods.shared.list(), self._namespaces.shared.list())
         found = {family: compile_isolation(*objects, self._node_name, family) for family in self._families}
         closed = {IPV6} if any(found.values()) else set()
-        text = "".join(
-            table_input(found.get(family, Isolation()), family, closes_link_local=family in closed)
-            for family in self._tables
-        )
+        desired = {family: FamilyIsolation(found.get(family, Isolation()), family in closed) for family in self._tables}
         self._isolating = {family for family in self._tables if found.get(family) or family in closed}
-        if text == self._installed:
+        if desired == self._installed:
             return
-        self._installed = ""
-        await self._apply(text)
-        self._installed = text
+        self._installed = None
+        await self._rules.apply(desired)
+        self._installed = desired
         log.info(
             "NetworkPolicies in force",
             ingress=sum(len(each.ingress) for each in found.values()),

@@ -71,6 +71,12 @@ def table_input(isolation: Isolation, family: Family, *, closes_link_local: bool
     return "\n".join(lines) + "\n"
 
 
+def example(family: Family) -> str:
+    """Return input with the hook, maps and matches that every table has."""
+    pod = AddressArgument("::1" if family is IPV6 else "127.0.0.1")
+    return table_input(Isolation(ingress={pod: frozenset()}), family)
+
+
 def _directions(
     name: str,
     isolated: Mapping[AddressArgument, Admissions],

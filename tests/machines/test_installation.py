@@ -61,7 +61,8 @@ def test_one_command_installs_steersman_and_keeps_docker(lab):
 
 
 def test_an_application_runs_after_init_and_join(lab):
-    manual.make_cluster(lab)
+    # As the manual says of slow machines.
+    manual.make_cluster(lab, "--patient" if "emulated" in lab.lab("status") else "")
     manual.deploy(lab)
     manual.visit(lab, "write", "apples")
     check_that_doctor_is_clean(lab)

@@ -152,7 +152,8 @@ async def test_policies_that_cannot_be_enforced_are_reported(
     machine: Machine, plane: ControlPlane, tmp_path: Path
 ) -> None:
     without_nft = ["unshare", "--mount", "sh", "-c", 'mount --bind /dev/null "$(command -v nft)" && exec "$@"', "sh"]
-    proxier = RunningProxier(machine.node, plane, tmp_path, Mode("auto", ""), *FLAGS, prefix=without_nft)
+    without_iptables = Mode("auto", "", "/nonexistent/iptables")
+    proxier = RunningProxier(machine.node, plane, tmp_path, without_iptables, *FLAGS, prefix=without_nft)
     await serve_web(proxier)
     assert problems(machine.node) == ""
     await isolate_web(plane)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import sys
 from collections.abc import AsyncIterator
 from contextlib import suppress
@@ -17,10 +18,11 @@ from steersman.manifests import codec
 from steersman.networking.v1 import NetworkPolicy
 from steersman.testing import ControlPlane
 
+from netproxy.policy import iptables_policies
 from netproxy.policy.isolation import Isolation, compile_isolation
 from netproxy.policy.nft_policies import table_input
 from netproxy.rules.family import IPV4
-from tests.netproxy.conftest import NFTABLES, RunningProxier
+from tests.netproxy.conftest import IPTABLES, NFTABLES, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node
 from tests.support.eventually import eventually
@@ -156,13 +158,27 @@ def test_what_an_old_apiserver_accepted_stops_nothing() -> None:
     assert "70000" not in text and "flush" not in text
 
 
+@pytest.mark.parametrize(
+    ("excepted", "remaining"),
+    [
+        ("[]", ["10.0.0.0/24"]),
+        ("[10.0.0.0/26, 10.0.0.8/30, 10.0.0.192/26]", ["10.0.0.128/26", "10.0.0.64/26"]),
+        ("[10.0.0.0/25, 10.0.0.128/25]", []),
+    ],
+)
+def test_iptables_admits_a_network_without_its_exceptions(excepted, remaining):
+    spec = f"{{{WEB}, ingress: [{{from: [{{ipBlock: {{cidr: 10.0.0.0/24, except: {excepted}}}}}]}}]}}"
+    _, rules = iptables_policies.chains(compile_isolation([policy(spec)], PODS, NAMESPACES, "n1", IPV4), IPV4).values()
+    assert rules == [*(f"-s {each} -j RETURN" for each in remaining), "-j DROP"]
+
+
 async def probe(host: Host, *targets: str) -> list[str]:
     found: list[str] = json.loads(await asyncio.to_thread(host.run, [sys.executable, "-c", PROBE, *targets]))
     return found
 
 
-@pytest.fixture
-async def hosts(world: World, plane: ControlPlane, tmp_path: Path) -> AsyncIterator[dict[str, Host]]:
+@pytest.fixture(params=["nftables", "iptables"])
+async def hosts(request, world: World, plane: ControlPlane, tmp_path: Path) -> AsyncIterator[dict[str, Host]]:
     """Two nodes with pods that serve both ports, a client outside, and netproxy on both nodes."""
     nodes = {
         name: world.node(name, f"192.0.2.1{number}", f"10.244.{number}.1") for number, name in ((1, "n1"), (2, "n2"))
@@ -190,7 +206,15 @@ async def hosts(world: World, plane: ControlPlane, tmp_path: Path) -> AsyncItera
         if name in SERVERS:
             for port in PORTS:
                 found[name].serve(port)
-    proxies = [RunningProxier(host, plane, tmp_path, NFTABLES, "--canary-period", "200ms") for host in nodes.values()]
+    mode, prefix = NFTABLES, []
+    if request.param == "iptables":
+        # As with a kernel without nftables, which `test_unprepared_machine.py` has.
+        (tmp_path / "nft").symlink_to("/bin/false")
+        mode, prefix = IPTABLES[1], ["env", f"PATH={tmp_path}:{os.environ['PATH']}"]
+    proxies = [
+        RunningProxier(host, plane, tmp_path, mode, "--canary-period", "200ms", prefix=prefix)
+        for host in nodes.values()
+    ]
     for proxy in proxies:
         proxy.start()
     for proxy in proxies:
@@ -241,9 +265,11 @@ async def test_policies_close_exactly_the_ways_that_they_should(hosts: dict[str,
     assert not await reaches_link_local(hosts["api"], hosts["web"])
     # Another program removes the rules.
     hosts["n1"].run("nft flush ruleset")
+    hosts["n1"].run("iptables-legacy -t mangle -F")
     await eventually(is_as_expected, 20)
     await plane.api.networkpolicies.delete("p")
     expected = all_ways()
     await eventually(is_as_expected, 20)
     assert "steersman-policies" not in hosts["n1"].run("nft list tables")
+    assert "STEER-POL" not in hosts["n1"].run("iptables-legacy-save -t mangle")
     assert await reaches_link_local(hosts["api"], hosts["web"])

@@ -38,7 +38,7 @@ data:
   order: |
     #!/bin/sh
     printf 'Content-Type: text/plain\r\n\r\n'
-    ask() { wget -T 20 -qO- --post-data "$2" "http://db:2379/v3/kv/$1"; }
+    ask() { timeout 20 wget -qO- --post-data "$2" "http://db:2379/v3/kv/$1"; }
     [ -z "$QUERY_STRING" ] || ask put "{\"key\": \"bw==\", \"value\": \"$(printf %s "$QUERY_STRING" | base64)\"}" >/dev/null
     echo "$NODE has $(ask range '{"key": "bw=="}' | sed -n 's/.*"value":"\([^"]*\)".*/\1/p' | base64 -d)"
 ---

@@ -7,20 +7,21 @@ action=$1 value=$2
 shift 2
 nodes=$*
 
-# In a visitor: the web server of every node shows the value, and the database refuses. The first proves that it is up.
+# In a visitor: the web server of every node shows the value, and the database is silent. The first proves that it is up.
 visit='
 action=$1 value=$2
 shift 2
 [ "$action" = read ] && query= || query=?$value
 for node in "$@"; do
     for attempt in $(seq 30); do
-        said=$(wget -T 30 -qO- "http://web/cgi-bin/order$query" 2>&1)
+        said=$(timeout 30 wget -qO- "http://web/cgi-bin/order$query" 2>&1)
         [ "$said" != "$node has $value" ] || continue 2
     done
     echo "no answer from the web server on $node; the last one: $said"
     exit 1
 done
-! wget -T 5 -qO- http://db:2379/version 2>/dev/null || { echo "the policy lets a visitor into the database"; exit 1; }
+timeout 10 wget -qO- http://db:2379/version
+[ $? = 143 ] || { echo "the policy does not drop the packets of a visitor to the database"; exit 1; }
 '
 
 visit_all() {
