@@ -48,7 +48,7 @@ def programs(node: Machine, certificates: Path, cluster_cidr: str) -> list[Progr
             pod_networks=cluster_cidr,
             cgroup=f"/steersman/{node.name}",
             manifests=node.home / "manifests",
-            proxy_mode="iptables",
+            proxy_mode="auto",
         )
     )
 
