@@ -90,6 +90,25 @@ async def test_every_page_is_in_the_menu_and_can_be_filtered(site: Site, page: P
     await expect(page.get_by_role("link", name="n2")).to_be_visible()
 
 
+async def test_the_menu_spells_plurals(page: Page) -> None:
+    await page.get_by_text("All others").click()
+    for name in ("Endpoints", "Ingresses", "NetworkPolicies"):
+        await expect(page.locator("#menu").get_by_role("link", name=name, exact=True)).to_be_visible()
+
+
+async def test_a_chart_has_axes(page: Page) -> None:
+    await page.evaluate("""async () => {
+        const [{ Chart }, { cores }] = await Promise.all([import("/chart.js"), import("/format.js")]);
+        const chart = new Chart("Trial", cores), noon = new Date(2026, 0, 1, 12) / 1000;
+        chart.add(noon, 1);
+        chart.add(noon + 3600, 2);
+        document.body.append(chart.element);
+    }""")
+    chart = page.locator(".chart", has_text="Trial")
+    await expect(chart.locator(".values span")).to_have_text(["2.3", "1.1", "0"])
+    await expect(chart.locator(".times span")).to_have_text(["12:00", "12:30", "13:00"])
+
+
 async def test_the_keyboard_finds_an_object(site: Site, page: Page) -> None:
     await page.wait_for_selector(".tile")
     await page.keyboard.press("Control+k")

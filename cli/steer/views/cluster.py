@@ -72,10 +72,15 @@ async def cluster(api: Api, name: str, namespace: str) -> ClusterResponse:
 
 
 async def _custom_kinds(api: Api) -> list[CustomKind]:
+    """Return the preferred version of each custom kind. All versions have the same objects."""
     try:
-        return await discovery.load(api)
+        found = await discovery.load(api)
     except errors.Forbidden:
         return []
+    preferred: dict[str, CustomKind] = {}
+    for kind in found:
+        preferred.setdefault(kind.qualified_plural, kind)
+    return list(preferred.values())
 
 
 async def _namespaces(api: Api) -> list[str] | None:

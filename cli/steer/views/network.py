@@ -28,6 +28,7 @@ from steer.views.live_kinds import Changes, LiveKinds
 from steer.views.replicas import replica_of, replicas
 from steer.why.facts import Facts
 from steer.why.registry import diagnose
+from steer.why.service import port_findings
 
 INGRESSES, POLICIES = "ingresses.networking.k8s.io", "networkpolicies.networking.k8s.io"
 SLICES, SERVICE_NAME = "endpointslices.discovery.k8s.io", "kubernetes.io/service-name"
@@ -46,7 +47,7 @@ async def network(live: LiveKinds, request: SummaryRequest) -> AsyncIterator[Net
     async with live.follow_readable(dict.fromkeys(wanted, request.namespace)) as followed:
         async for response in summaries.stream(
             followed,
-            _Services(followed, request.namespace),
+            ServiceSummaries(followed, request.namespace),
             lambda changed, removed: NetworkResponse(services=changed, removed=removed),
             lambda: NetworkResponse(complete=True),
         ):
@@ -57,7 +58,7 @@ def _key(obj: Any) -> str:
     return f"{obj.metadata.namespace}/{obj.metadata.name}"
 
 
-class _Services:
+class ServiceSummaries:
     """Services by namespace and name, with those that do not exist although an Ingress leads to them."""
 
     def __init__(self, followed: Mapping[str, Changes], namespace: str) -> None:
@@ -80,7 +81,8 @@ class _Services:
         changed = {key for groups in (self._services, self._slices, *self._routes) for key in groups.update()}
         for namespace in self._policies.update():
             changed |= {_key(service) for service in self._services[namespace].values()}
-        if self._events.update() or (self._pods is not None and self._pods.take()):
+        changed_pods = self._pods.take() if self._pods is not None else []
+        if self._events.update() or changed_pods:
             # Endpoints that are not ready change their state in words.
             changed |= self._unready
         return {key for key in changed if not key.endswith("/")}
@@ -131,6 +133,15 @@ class _Services:
             summary.problem = diagnose(
                 "Service", Facts(service, now, events=events, pods=pods, endpoints=slices)
             ).problem
+        elif len(pods) < len(found) and service.spec.selector:
+            # The endpoints have arrived before their pods.
+            self._unready.add(key)
+        if shown.good and (ports := port_findings(Facts(service, now, pods=pods))):
+            # A number that no container declares is only suspicious, because declaring ports is optional.
+            worst = min(ports, key=lambda finding: finding.good)
+            if not worst.good or not summary.problem:
+                summary.health = Health.HEALTH_PROGRESSING if worst.good else Health.HEALTH_BAD
+                summary.problem = worst.text
         return summary
 
     def _endpoints(self, slices: Sequence[Any]) -> tuple[list[Any], list[Replica]]:

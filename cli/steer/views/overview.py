@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
@@ -19,14 +19,18 @@ from steersman.dashboard.v1 import (
     Problem,
     Warning,
 )
+from typing_extensions import override
 
 from steer.views import health
+from steer.views.causes import Causes, follow_causes
 from steer.views.live_kinds import Changes, LiveKinds, any_change
+from steer.views.network import SLICES, ServiceSummaries
 from steer.views.nodes import NodeSummaries
 from steer.why.facts import moment_of, one_line
 
 WORKLOADS = ("deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "cronjobs.batch")
 FOLLOWED = ("nodes", "pods", *WORKLOADS, "services", "persistentvolumeclaims", "events")
+OF_SERVICES = ("services", SLICES, "pods")
 # An object on its way is no problem at first.
 PATIENCE_S = 60
 PROBLEMS_MAX, WARNINGS_MAX, NODES_MAX = 100, 50, 12
@@ -79,6 +83,25 @@ class _Counted:
             yield obj, Problem(object=named, kind=self.kind.kind, health=level, text=text, created=created)
 
 
+class _CountedServices(_Counted):
+    """Services, whose health depends on their endpoints and pods."""
+
+    def __init__(self, changes: Changes, related: Mapping[str, Changes], namespace: str) -> None:
+        super().__init__(kinds.by_name("services"), changes)
+        self._summaries = ServiceSummaries(related, namespace)
+
+    @override
+    def update(self) -> None:
+        self.changes.take()
+        now = datetime.now(UTC)
+        for name in self._summaries.update():
+            key, summary = Key(*name.split("/")), self._summaries.summary(name, now)
+            self.health.pop(key, None)
+            if summary is not None:
+                is_starting = summary.replicas.progressing and not summary.replicas.good
+                self.health[key] = (Health.HEALTH_PROGRESSING if is_starting else summary.health, summary.problem)
+
+
 def _is_in(key: Key, namespace: str) -> bool:
     return not namespace or key.namespace in ("", namespace)
 
@@ -87,14 +110,24 @@ async def overview(live: LiveKinds, request: OverviewRequest) -> AsyncIterator[O
     """Yield the state of the cluster, again after changes."""
     # Pods of all namespaces, because all of them fill the nodes.
     of_nodes = live.follow_readable({"nodes": "", "pods": ""})
-    async with of_nodes as on_nodes, live.follow_readable(dict.fromkeys(FOLLOWED, request.namespace)) as followed:
+    async with (
+        of_nodes as on_nodes,
+        live.follow_readable(dict.fromkeys(FOLLOWED, request.namespace)) as followed,
+        live.follow_readable(dict.fromkeys(OF_SERVICES, request.namespace)) as of_services,
+        follow_causes(live, request.namespace) as causes,
+    ):
         if not followed:
             raise errors.Forbidden("you may not list what the overview shows; choose a namespace")
         nodes = NodeSummaries(on_nodes)
         names: set[str] = set()
         events = followed.pop("events", None)
         counted = {resource: _Counted(kinds.by_name(resource), changes) for resource, changes in followed.items()}
+        watched = [*followed.values(), *on_nodes.values(), *causes.followed, *([events] if events else [])]
+        if "services" in followed and len(of_services) == len(OF_SERVICES):
+            counted["services"] = _CountedServices(followed["services"], of_services, request.namespace)
+            watched += of_services.values()
         while True:
+            causes.update()
             for each in counted.values():
                 each.update()
             if events is not None:
@@ -102,18 +135,18 @@ async def overview(live: LiveKinds, request: OverviewRequest) -> AsyncIterator[O
             names.update(nodes.update())
             now = datetime.now(UTC)
             yield OverviewResponse(
-                problems=_problems(counted, request.namespace, now),
+                problems=_problems(counted, causes, request.namespace, now),
                 nodes=_nodes(nodes, names, now),
                 kinds=[each.summary(request.namespace) for each in counted.values()],
                 warnings=_warnings(events, request.namespace, now),
             )
             # An object that takes too long becomes a problem without a change.
-            await any_change([*followed.values(), *on_nodes.values(), *([events] if events else [])], PATIENCE_S / 4)
+            await any_change(watched, PATIENCE_S / 4)
 
 
-def _problems(counted: dict[str, _Counted], namespace: str, now: datetime) -> list[Problem]:
-    """Return the problems. A workload is left out if its pods are listed, since they say more."""
-    found: list[Problem] = []
+def _problems(counted: dict[str, _Counted], causes: Causes, namespace: str, now: datetime) -> list[Problem]:
+    """Return the problems with their causes. A workload is left out if its pods are listed, since they say more."""
+    found: list[tuple[Any, Problem]] = []
     pods: list[Any] = []
     for resource, each in counted.items():
         for obj, problem in each.problems(namespace, now):
@@ -121,9 +154,11 @@ def _problems(counted: dict[str, _Counted], namespace: str, now: datetime) -> li
                 pods.append(obj)
             elif resource in WORKLOADS and _has_pod_among(obj, pods):
                 continue
-            found.append(problem)
-    found.sort(key=lambda problem: (problem.health != Health.HEALTH_BAD, -problem.created))
-    return found[:PROBLEMS_MAX]
+            found.append((obj, problem))
+    found.sort(key=lambda each: (each[1].health != Health.HEALTH_BAD, -each[1].created))
+    for obj, problem in found[:PROBLEMS_MAX]:
+        problem.text = causes.of(obj, obj.metadata.uid, now) or problem.text
+    return [problem for _, problem in found[:PROBLEMS_MAX]]
 
 
 def _has_pod_among(workload: Any, pods: list[Any]) -> bool:

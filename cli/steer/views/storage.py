@@ -41,7 +41,7 @@ async def storage(live: LiveKinds, request: SummaryRequest) -> AsyncIterator[Sto
     async with live.follow_readable(wanted) as followed:
         async for response in summaries.stream(
             followed,
-            _Storage(followed, request.namespace),
+            StorageSummaries(followed, request.namespace),
             lambda changed, removed: StorageResponse(
                 claims=[each for each in changed if isinstance(each, ClaimSummary)],
                 classes=[each for each in changed if isinstance(each, ClassSummary)],
@@ -74,7 +74,7 @@ def _claim_key(volume: Any) -> str:
     return f"{reference.namespace}/{reference.name}" if is_bound else f"/{volume.metadata.name}"
 
 
-class _Storage:
+class StorageSummaries:
     """Claims by namespace and name, volumes without a claim by name, and classes."""
 
     def __init__(self, followed: Mapping[str, Changes], namespace: str) -> None:

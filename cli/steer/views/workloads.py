@@ -41,7 +41,7 @@ async def workloads(live: LiveKinds, request: SummaryRequest) -> AsyncIterator[W
     async with live.follow_readable(wanted) as followed:
         async for response in summaries.stream(
             followed,
-            _Workloads(followed, request.namespace),
+            WorkloadSummaries(followed, request.namespace),
             lambda changed, removed: WorkloadsResponse(workloads=changed, removed=removed),
             lambda: WorkloadsResponse(complete=True),
         ):
@@ -57,7 +57,7 @@ def _pod(pod: Any) -> _Pod:
     return _Pod(pod, replica_of(pod))
 
 
-class _Workloads:
+class WorkloadSummaries:
     """Workloads by uid. Pods without one are together, under the name of their namespace."""
 
     def __init__(self, followed: Mapping[str, Changes], namespace: str) -> None:

@@ -40,7 +40,7 @@ def diagnose_service(facts: Facts) -> Explanation:
                 ("add spec.selector, or create an EndpointSlice",),
             )
         )
-    findings += _ports(facts)
+    findings += port_findings(facts)
     if service.spec.type == "LoadBalancer" and not service.status.load_balancer.ingress:
         findings.append(
             Finding(
@@ -96,7 +96,7 @@ def _similar_labels(facts: Facts) -> Iterator[str]:
             yield f"no pod has the label {key}" + (f"; did you mean {other}?" if other else "")
 
 
-def _ports(facts: Facts) -> list[Finding | None]:
+def port_findings(facts: Facts) -> list[Finding]:
     """Find target ports that no container of the selected pods declares."""
     service = facts.obj
     if not service.spec.selector:
@@ -104,7 +104,7 @@ def _ports(facts: Facts) -> list[Finding | None]:
     wanted = selectors.of_map(service.spec.selector)
     chosen = [pod for pod in facts.pods if wanted.matches(pod.metadata.labels)]
     offered = [port for pod in chosen for container in pod.spec.containers for port in container.ports]
-    found: list[Finding | None] = []
+    found: list[Finding] = []
     for port in service.spec.ports:
         target = port.target_port
         names, numbers = {each.name for each in offered if each.name}, {each.container_port for each in offered}

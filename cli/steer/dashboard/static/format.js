@@ -29,8 +29,9 @@ export function cores(value) {
 
 /** Return the plural of a kind's name. */
 export function plural(kind) {
+  if (kind === "Endpoints") return kind;
   if (/[^aeiou]y$/.test(kind)) return `${kind.slice(0, -1)}ies`;
-  return /(s|ss|x)$/.test(kind) ? `${kind}es` : `${kind}s`;
+  return /(s|x|ch|sh)$/.test(kind) ? `${kind}es` : `${kind}s`;
 }
 
 export function dot(health) {
