@@ -10,7 +10,7 @@ import click
 
 from steer import discovery
 from steer.interrupts import raise_on_interrupt
-from steer.main import COMMANDS, GROUP, OTHERS
+from steer.main import COMMANDS, GROUP, OTHERS, SECTIONS
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -154,10 +154,12 @@ class LazyGroup(click.Group):
         return completion.commands(rows, incomplete)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the list of commands without importing them."""
-        rows = [(name, text) for name, (_, text) in COMMANDS.items()] + list(OTHERS.items())
-        with formatter.section("Commands"):
-            formatter.write_dl(sorted(rows))
+        """Write the list of commands by task, without importing them."""
+        summaries = {name: text for name, (_, text) in COMMANDS.items()} | OTHERS
+        width = max(map(len, summaries))
+        for title, names in SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), summaries[name]) for name in names])
 
 
 def _with_subcommands(command: click.Command) -> Iterator[click.Command]:

@@ -16,7 +16,7 @@ os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
 # By name: the module, imported when the command is called, and a short description.
 COMMANDS: dict[str, tuple[str, str]] = {
     "annotate": ("annotate", "Update the annotations of objects"),
-    "api": ("api", "Call the gRPC API: with grpcurl, directly, or by generated clients"),
+    "api": ("api", "Call the gRPC API, or set up grpcurl and generated clients"),
     "api-resources": ("api_resources", "List the available kinds"),
     "api-versions": ("api_versions", "List the available API groups and versions"),
     "apply": ("apply", "Apply manifests"),
@@ -42,7 +42,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "explain": ("explain", "Show the documentation of a kind and its fields"),
     "expose": ("expose", "Create a Service for pods"),
     "get": ("get", "List one or more objects"),
-    "grep": ("grep", "Search the logs of all pods, also of removed ones"),
+    "grep": ("grep", "Search the logs of all pods, including deleted ones"),
     "history": ("history", "List the revisions of a release"),
     "install": ("install", "Install a Helm chart as a release"),
     "kustomize": ("kustomize", "Print the manifests of a kustomization"),
@@ -63,7 +63,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "timeline": ("timeline", "Show the history of an object: changes and events"),
     "top": ("top", "Show CPU and memory usage"),
     "tree": ("tree", "Show an object's owners and owned objects as a tree"),
-    "ui": ("ui", "Show the cluster in the terminal, live and by keys"),
+    "ui": ("ui", "Browse the cluster in a terminal UI"),
     "uncordon": ("uncordon", "Mark nodes as schedulable"),
     "uninstall": ("uninstall", "Delete releases with all their objects"),
     "upgrade": ("upgrade", "Upgrade a release to another chart or other values"),
@@ -75,23 +75,45 @@ COMMANDS: dict[str, tuple[str, str]] = {
 GROUP = "steersman.commands"
 OTHERS: dict[str, str] = {
     "addons": "List, enable and disable addons: ingress, metrics, dashboard",
-    "backup": "Save a local cluster to a file",
+    "backup": "Save the objects and keys of a cluster, without volume data",
     "certificates": "List and renew the certificates of a local cluster",
     "doctor": "Check this machine and the cluster, and name remedies",
     "down": "Delete a local cluster",
     "image": "Load local images into the nodes of a local cluster",
-    "init": "Make this computer the first machine of a cluster",
-    "join": "Add this computer to a cluster",
-    "lab": "Make and break clusters of several machines",
+    "init": "Create a cluster with this machine as its first control plane",
+    "join": "Add this machine to a cluster",
+    "lab": "Create test clusters of several machines, and inject faults",
     "node": "Stop, start and enter machines of a local cluster",
-    "reset": "Remove this computer from its cluster",
-    "restart": "Restart the services of this computer in the installed version",
+    "reset": "Remove this machine from its cluster",
+    "restart": "Restart this machine's services after an upgrade",
     "restore": "Start a local cluster from a backup",
     "store": "Back up, restore and inspect the store",
-    "start": "Start the services of this computer",
-    "status": "Show the services of a local cluster, or of this computer",
+    "start": "Start the services of this machine",
+    "status": "Show the services of a local cluster, or of this machine",
     "token": "Create, list and delete tokens for steer join",
     "up": "Start a local cluster",
+}
+# The sections of `steer --help` and of docs/cli/reference.md. Each command is in one.
+SECTIONS: dict[str, tuple[str, ...]] = {
+    "Run a cluster on this machine": ("up", "down", "node", "image", "certificates", "lab"),
+    "Install a cluster on several machines": ("init", "join", "token", "start", "restart", "reset"),
+    "Create and change objects": (
+        *("apply", "diff", "create", "run", "expose", "edit", "patch", "replace", "set"),
+        *("label", "annotate", "delete", "lint", "kustomize"),
+    ),
+    "Inspect objects": ("get", "describe", "tree", "events", "top", "wait", "explain", "dashboard", "ui"),
+    "Roll out and scale": ("rollout", "scale", "autoscale"),
+    "Troubleshoot and debug": (
+        *("why", "doctor", "status", "timeline", "logs", "grep"),
+        *("exec", "attach", "port-forward", "cp", "debug"),
+    ),
+    "Manage Helm charts": ("install", "upgrade", "rollback", "uninstall", "list", "history"),
+    "Maintain a cluster": (
+        *("cluster-info", "addons", "backup", "restore", "store"),
+        *("cordon", "uncordon", "drain", "taint", "certificate", "auth"),
+    ),
+    "Use the API": ("api", "api-resources", "api-versions", "proxy"),
+    "Configure steer": ("config", "completion", "version"),
 }
 
 

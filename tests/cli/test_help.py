@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 import pytest
-from steer.main import COMMANDS
+from steer.main import COMMANDS, OTHERS
 
 from tests.cli.conftest import Cluster
 
@@ -49,6 +49,15 @@ def test_the_table_of_commands(cluster: Cluster) -> None:
     assert list(COMMANDS) == sorted(COMMANDS)
 
 
+def test_each_command_is_listed_once_under_its_task(cluster: Cluster) -> None:
+    text = cluster.steer("--help").partition("Examples:")[0]
+    sections = dict(re.findall(r"^(\w.*):\n((?:  .*\n)+)", text, re.M))
+    listed = {title: re.findall(r"^  ([a-z-]+) ", rows, re.M) for title, rows in sections.items() if title != "Options"}
+    assert sorted(name for names in listed.values() for name in names) == sorted([*COMMANDS, *OTHERS])
+    assert "why" in listed["Troubleshoot and debug"]
+    assert max(map(len, listed.values())) <= 15
+
+
 @pytest.mark.parametrize(("name", "command"), ALL, ids=[name for name, _ in ALL])
 def test_examples_use_existing_flags(name: str, command: click.Command) -> None:
     for line in (command.epilog or "").splitlines():
@@ -69,7 +78,6 @@ def test_the_documentation_uses_existing_flags() -> None:
 def look_at(line: str) -> None:
     """Assert that a command line uses only flags of its command."""
     from steer.command_group import _give_global_options
-    from steer.main import OTHERS
 
     commands = dict(ALL)
     example = re.match(r"\s+(?:.*\| |source <\()?steer (.+?)(?:   .*)?$", line)

@@ -44,7 +44,7 @@ def chart_options(*names_of_values: str) -> Callable[[F], F]:
             "--version", "chart_version", metavar="VERSION", help="Version of the chart, such as 1.2.3 or ^1."
         ),
         click.option("--repo", "repository", metavar="URL", help="URL of the repository that has the chart."),
-        click.option("--plain-http", is_flag=True, help="Use HTTP for a registry, such as that of a local cluster."),
+        click.option("--plain-http", is_flag=True, help="Use HTTP for a registry, such as a local cluster's."),
         click.option(
             *names_of_values,
             "values_files",
@@ -66,8 +66,8 @@ def chart_options(*names_of_values: str) -> Callable[[F], F]:
 def former_values_options() -> Callable[[F], F]:
     """Add the flags that say what happens to the values of a release."""
     return _adding(
-        click.option("--reuse-values", is_flag=True, help="Merge the given values into those of the release."),
-        click.option("--reset-values", is_flag=True, help="Forget the values of the release, also if none are given."),
+        click.option("--reuse-values", is_flag=True, help="Merge the given values into the release's values."),
+        click.option("--reset-values", is_flag=True, help="Discard the release's values, even if none are given."),
     )
 
 

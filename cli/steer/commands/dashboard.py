@@ -33,9 +33,9 @@ PORT = 8700
 @session.namespace_option
 @click.pass_context
 def command(ctx: click.Context, port: int, browser: bool, namespace: str | None) -> None:
-    """Show the cluster in a web browser, with your own rights.
+    """Show the cluster in a web browser, with your own permissions.
 
-    The pages are served to this computer only, and only to browsers that open the printed address.
+    The pages are served to this machine only, and only to browsers that open the printed address.
     """
 
     async def work(api: Api) -> None:

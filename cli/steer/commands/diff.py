@@ -67,7 +67,7 @@ def command(
 ) -> None:
     """Show the changes that apply would make, including defaults set by the server.
 
-    With RELEASE and CHART, show those of steer upgrade; -f then names files with values.
+    With RELEASE and CHART, show the changes of steer upgrade; -f then names files with values.
     """
     if release is not None:
         if chart is None:

@@ -40,7 +40,7 @@ def command(
     tty: bool,
     namespace: str | None,
 ) -> None:
-    """Execute a command in a container. The exit code is that of the command."""
+    """Execute a command in a container. Exits with the command's exit code."""
     if not words:
         raise CommandError(f"no command given: steer exec {what} -- COMMAND", USAGE)
     if tty and not (sys.stdin.isatty() and stdin):

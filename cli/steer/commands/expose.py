@@ -36,7 +36,7 @@ KINDS = ("Pod", "Service", "ReplicationController", "ReplicaSet", "Deployment", 
     "--protocol",
     default="",
     type=click.Choice(["", "TCP", "UDP", "SCTP"]),
-    help="Protocol of the ports (default: that of the containers' ports).",
+    help="Protocol of the ports (default: the protocol of the containers' ports).",
 )
 @click.option("--name", default="", metavar="NAME", help="Name of the Service (default: the name of the object).")
 @click.option("--type", "kind", type=click.Choice(list(networking.TYPES.values())), help="Type of the Service.")
@@ -51,7 +51,7 @@ KINDS = ("Pod", "Service", "ReplicationController", "ReplicaSet", "Deployment", 
     "--labels",
     multiple=True,
     metavar="KEY=VALUE,...",
-    help="Labels of the Service (default: those of the object).",
+    help="Labels of the Service (default: the object's labels).",
 )
 @click.option("--cluster-ip", default="", metavar="ADDRESS", help="Cluster IP; None creates a headless Service.")
 @click.option(

@@ -67,7 +67,7 @@ def command(
     namespace: str | None,
     all_namespaces: bool,
 ) -> None:
-    """Search the logs of all pods, also of those that no longer exist.
+    """Search the logs of all pods, including deleted ones.
 
     The lines are ordered by time. Nodes keep logs for 7 days, as far as the space allows.
     """

@@ -36,7 +36,7 @@ def command(
 ) -> None:
     """Install a Helm chart as a release.
 
-    CHART is a folder, an archive, a URL, an oci:// reference, or a name with --repo. The program helm renders it and
+    CHART is a directory, an archive, a URL, an oci:// reference, or a name with --repo. The program helm renders it and
     must be installed. Nothing is written unless the apiserver accepts all objects in a dry run.
     """
     from steer.packages import chart_change, release_history

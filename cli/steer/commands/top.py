@@ -37,7 +37,7 @@ SINCE = click.option(
     "--since",
     type=DURATION,
     metavar="DURATION",
-    help="Draw the usage of a duration such as 1h or 2d, also of removed pods.",
+    help="Draw the usage of a duration such as 1h or 2d, including deleted pods.",
 )
 HEADERS = click.option("--no-headers", is_flag=True, help="Do not print headers.")
 

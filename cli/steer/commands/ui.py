@@ -19,7 +19,7 @@ Examples:
   steer ui
   steer ui deploy -n shop
 \b
-Keys are those of k9s:
+The keys follow k9s:
   :  another kind     /  filter      Enter  pods of the object   Escape  back
   w  why              t  tree        y  manifest                 ctrl-d  delete
   l  logs             s  shell       0  all namespaces           q       quit

@@ -41,7 +41,7 @@ def command(
 ) -> None:
     """Upgrade a release to another version of its chart, or to other values.
 
-    Given values replace those of the release; without any, the release keeps its own. Objects that the new version
+    Given values replace the release's values; without any, the release keeps its own. Objects that the new version
     lacks are deleted.
     """
     from steer.packages import chart_change, release_history
