@@ -21,9 +21,7 @@ EXAMPLES = """\
 
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
-    text = (
-        "Routes HTTP requests from outside to Services, as Ingresses and Gateways say, and serves xDS to gRPC clients."
-    )
+    text = "Routes HTTP requests from outside to Services, by Ingresses and Gateways, and serves xDS to gRPC clients."
     result = flags.parser("addons.ingress", text, examples=EXAMPLES)
     flags.add_apiserver_flags(result)
     group = result.add_argument_group("ingress")

@@ -182,7 +182,7 @@ def _number(field: str) -> Callable[[str], dict[str, Any]]:
 
 def _aliases(text: str) -> dict[str, Any]:
     if text.strip(", ") and not aliases({f"{PREFIX}{_ALIAS}": text}):
-        raise ValueError("this is no list of hosts")
+        raise ValueError("expected a comma-separated list of host names")
     return {}
 
 
@@ -201,7 +201,7 @@ def _size(text: str) -> int:
 
 def _header_size(text: str) -> dict[str, Any]:
     if _size(text) > HEADER_BYTES_MAX:
-        raise ValueError(f"headers of responses have at most {HEADER_BYTES_MAX // 1024}k")
+        raise ValueError(f"response headers are limited to {HEADER_BYTES_MAX // 1024}k")
     return {}
 
 

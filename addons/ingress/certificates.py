@@ -70,7 +70,7 @@ class Certificates:
         """
         for name in dict.fromkeys(each.secret_name for each in ingress.spec.tls if each.secret_name):
             if self._secrets.shared.get(Key(ingress.metadata.namespace, name)) is None:
-                yield "NoCertificate", f"there is no Secret {name!r} of the type {TLS_TYPE}"
+                yield "NoCertificate", f"Secret {name!r} of type {TLS_TYPE} not found"
             yield from self._problems(SecretName(ingress.metadata.namespace, name))
 
     def problems_of_gateway(self, gateway: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
@@ -87,9 +87,12 @@ class Certificates:
             return
         check = self._check(found)
         if check.is_pair is None:
-            yield "InvalidCertificate", f"the Secret {name.name!r} has no certificate and key in PEM"
+            yield (
+                "InvalidCertificate",
+                f"the Secret {name.name!r} does not contain a certificate and a key in PEM format",
+            )
         elif not check.is_pair:
-            yield "InvalidCertificate", f"the key in the Secret {name.name!r} belongs to another certificate"
+            yield "InvalidCertificate", f"the key in the Secret {name.name!r} does not match its certificate"
         elif check.end is not None and check.end < self._clock.now():
             yield "CertificateExpired", f"the certificate in the Secret {name.name!r} expired at {check.end:%F %R} UTC"
 

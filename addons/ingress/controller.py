@@ -136,7 +136,7 @@ class IngressController:
                 try:
                     await self._engine.give(self._entries(table))
                 except EngineError as error:
-                    log.error("requests are routed as before", error=str(error))
+                    log.error("cannot update routes, keeping the previous ones", error=str(error))
                     await self._clock.sleep(RETRY_S)
                     continue
                 self._table, self._attachments = table, attachments

@@ -33,7 +33,9 @@ def cors_rules(given: Mapping[str, Any]) -> str:
         elif found is not None:
             exact[origin.lower()] = True
         elif origin != "*":
-            raise ValueError(f"{origin[:100]!r} is no origin such as https://example.com or https://*.example.com")
+            raise ValueError(
+                f"invalid origin {origin[:100]!r}; expected e.g. https://example.com or https://*.example.com"
+            )
     preflight = {
         "Access-Control-Allow-Methods": _listed(given, "allowMethods"),
         "Access-Control-Allow-Headers": _listed(given, "allowHeaders"),
@@ -56,5 +58,5 @@ def _listed(given: Mapping[str, Any], field: str) -> str:
     values: list[str] = given.get(field, [])
     for each in values:
         if not _TOKEN.fullmatch(each):
-            raise ValueError(f"{field}: {each[:100]!r} is no name")
+            raise ValueError(f"{field}: invalid name {each[:100]!r}")
     return "*" if "*" in values else ", ".join(values)

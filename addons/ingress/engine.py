@@ -73,7 +73,7 @@ class Engine:
                 self._is_running.set()
                 self.on_start()
                 code = await asyncio.shield(waiting)
-                log.error("nginx has ended, starting it again", code=code)
+                log.error("nginx exited, restarting it", code=code)
             finally:
                 self._is_running.clear()
                 if process.returncode is None:
@@ -102,10 +102,10 @@ class Engine:
         starts = self._starts
         answer = await asyncio.to_thread(self._ask, "POST", json.dumps(changes).encode())
         if self._starts != starts:
-            raise EngineError("nginx was started again meanwhile")
+            raise EngineError("nginx restarted during the update")
         failed = set(json.loads(answer))
         if failed:
-            log.error("the memory for routes is full", missing=sorted(failed)[:10], count=len(failed))
+            log.error("nginx is out of shared memory for routes", missing=sorted(failed)[:10], count=len(failed))
         self._given = {key: text for key, text in entries.items() if key not in failed}
 
     def read_counters(self) -> bytes:
@@ -153,7 +153,7 @@ def _request(path: Path, method: str, body: bytes | None) -> bytes:
     finally:
         connection.close()
     if response.status != 200:
-        raise EngineError(f"nginx has refused an update: {content[:1000].decode(errors='replace').strip()}")
+        raise EngineError(f"nginx rejected an update: {content[:1000].decode(errors='replace').strip()}")
     return content
 
 

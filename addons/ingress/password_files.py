@@ -71,7 +71,7 @@ class PasswordFiles:
         followed = self._followed.get(name)
         if self._text(name) or (followed is not None and not followed[0].has_synced):
             return ""
-        return f"there is no Secret {name.name!r} with users in {FILE!r}, as htpasswd writes them, so nobody has access"
+        return f"Secret {name.name!r} is missing or has no htpasswd users in {FILE!r}, so all requests are refused"
 
     def _text(self, name: SecretName) -> str:
         followed = self._followed.get(name)

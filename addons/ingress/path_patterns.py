@@ -35,7 +35,7 @@ def for_prefixes(pattern: str) -> str:
 
 def _checked(pattern: str) -> str:
     if len(pattern) > CHARACTERS_MAX or not (pattern.isascii() and pattern.isprintable()):
-        raise ValueError(f"a regular expression has at most {CHARACTERS_MAX} printable ASCII characters")
+        raise ValueError(f"a regular expression is limited to {CHARACTERS_MAX} printable ASCII characters")
     if compile_pattern(pattern).programsize > PROGRAM_MAX:
-        raise ValueError("the regular expression is too large; repeat less")
+        raise ValueError("the regular expression is too large; use smaller repetition counts")
     return pattern

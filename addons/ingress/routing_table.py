@@ -188,7 +188,12 @@ class _Routes:
                     break
             else:
                 shown = f"{host or '*'}{path[:PATH_CHARACTERS_MAX]}"
-                problems.append(("NoMainIngress", f"{shown}: no Ingress without another canary has this path"))
+                problems.append(
+                    (
+                        "NoMainIngress",
+                        f"{shown}: a canary needs a main Ingress with this path, and only one canary is allowed",
+                    )
+                )
         return problems
 
     def _add(
@@ -197,7 +202,7 @@ class _Routes:
         """Add a route; return why it cannot be."""
         namespace, shown = ingress.metadata.namespace, f"{host or '*'}{path[:PATH_CHARACTERS_MAX]}"
         if self._owners.get(host, namespace) != namespace:
-            return "Conflict", f"{host} belongs to the namespace {self._owners[host]}, which had it first"
+            return "Conflict", f"{host} belongs to the namespace {self._owners[host]}, which used it first"
         if not backend.service.name:
             return "UnsupportedBackend", f"{shown}: only Services are supported"
         plain, has_pattern = plain_path(path)
@@ -215,7 +220,7 @@ class _Routes:
         if len(path) > PATH_CHARACTERS_MAX or self._counts[namespace] >= ROUTES_MAX:
             return (
                 "TooMany",
-                f"{shown}: at most {PATH_CHARACTERS_MAX} characters, and {ROUTES_MAX} paths in a namespace",
+                f"{shown}: the limits are {PATH_CHARACTERS_MAX} characters per path, {ROUTES_MAX} paths per namespace",
             )
         owner = self._taken.setdefault((host, plain, is_exact), name)
         if owner != name:
@@ -233,13 +238,13 @@ class _Routes:
         host, namespace = attached.host, attached.source.namespace
         owner = self._owners.get(host, attached.owner)
         if owner != attached.owner:
-            return "HostnameConflict", f"{host} belongs to the namespace {owner}, which had it first"
+            return "HostnameConflict", f"{host} belongs to the namespace {owner}, which used it first"
         # The wildcard of a Gateway covers several labels, that of an Ingress one.
         names = (host, host[1:]) if host.startswith("*.") else (host,)
         for route in attached.routes:
             self._counts[namespace] += route.cost
             if self._counts[namespace] > ROUTES_MAX:
-                return "TooMany", f"{host or '*'}{route.path}: a namespace has at most {ROUTES_MAX} paths"
+                return "TooMany", f"{host or '*'}{route.path}: a namespace is limited to {ROUTES_MAX} paths"
             for name in names:
                 if attached.certificate is not None:
                     self._table.certificates.setdefault(name, attached.certificate)

@@ -18,7 +18,7 @@ def networks(text: str) -> tuple[Network, ...]:
     """
     parts = [part.strip() for part in text.split(",")]
     if len(parts) > NETWORKS_MAX:
-        raise ValueError(f"at most {NETWORKS_MAX} networks are possible")
+        raise ValueError(f"at most {NETWORKS_MAX} networks are allowed")
     found = [ip_network(part, strict=False) for part in parts]
     return tuple((tuple(each.network_address.packed), tuple(each.netmask.packed)) for each in found)
 

@@ -119,7 +119,7 @@ def test_a_user_with_the_role_edit_serves_a_gateway(cluster: World) -> None:
         eventually_sync(lambda: "Hello from web-" in answer(), 60)
         assert "x-by: gateway" in answer()
         assert "is served at" in cluster.steer("why", "gateway/edge")
-        eventually_sync(lambda: "there is no Service default/web-next" in cluster.steer("why", "httproute/web"), 30)
+        eventually_sync(lambda: "Service default/web-next not found" in cluster.steer("why", "httproute/web"), 30)
         assert " 500 " in answer("version: next").splitlines()[0]
         cluster.steer("expose", "deploy/web", "--name", "web-next", "--port", "80", "--target-port", "8080")
         eventually_sync(lambda: "Hello from web-" in answer("version: next"), 30)

@@ -99,14 +99,16 @@ def renewal_of(request: CertificateRequest, secret: Secret | None) -> datetime |
         raise ImpossibleRequest(f"a certificate has at most {HOSTS_MAX} hosts")
     for host in request.hosts:
         if host.startswith("*.") and request.issuer != CLUSTER:
-            raise ImpossibleRequest(f"{host}: wildcards need the challenge dns-01, which is not supported")
+            raise ImpossibleRequest(f"{host}: wildcard hosts need the challenge dns-01, which is not supported")
         if not HOST.fullmatch(host):
-            raise ImpossibleRequest(f"{host[:100]!r} is no host")
+            raise ImpossibleRequest(f"invalid host name {host[:100]!r}")
     if secret is None:
         return None
     annotations = secret.metadata.annotations
     if ISSUER_NAME not in annotations or secret.type != TLS_TYPE:
-        raise ImpossibleRequest(f"the Secret {request.secret.name!r} has another source; delete it to have it replaced")
+        raise ImpossibleRequest(
+            f"the Secret {request.secret.name!r} was not created by the ingress; delete it to get a certificate"
+        )
     if annotations[ISSUER_NAME] != request.issuer:
         return None
     try:

@@ -218,7 +218,7 @@ class CertificateController:
         if issuer is None:
             known = ", ".join((issuers.CLUSTER, *issuers.KNOWN))
             raise ImpossibleRequest(
-                f"unknown issuer {request.issuer!r}; known are {known}, and those of the ConfigMap "
+                f"unknown issuer {request.issuer!r}; expected {known}, or a key of the ConfigMap "
                 f"{issuers.CONFIG_NAMESPACE}/{issuers.CONFIG_NAME}"
             )
         if importlib.util.find_spec("acme") is None:

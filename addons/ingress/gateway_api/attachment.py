@@ -174,15 +174,15 @@ class _RouteObject:
             each for each in named if self._kind in each.kinds and gateway.allows(each, self.namespace, self._labels)
         ]
         if not found:
-            raise RuleError(f"no listener takes a {self._kind} of this namespace", "NotAllowedByListeners")
+            raise RuleError(f"no listener allows a {self._kind} from this namespace", "NotAllowedByListeners")
         return sorted(found, key=lambda each: (-len(each.host), each.host.startswith("*")))
 
     def _attach_to_service(self, reference: Data, key: Key, services: dict[Key, list[Route]]) -> list[HostRoutes]:
         """Add the routes for gRPC clients of a Service. They have no hosts."""
         if key.namespace != self.namespace:
-            raise RuleError("routes of a Service must be in its namespace", "NotAllowedByListeners")
+            raise RuleError("a route for a Service must be in the Service's namespace", "NotAllowedByListeners")
         if not self._references.exists("Service", *key):
-            raise RuleError(f"there is no Service {key}", "NoMatchingParent")
+            raise RuleError(f"Service {key} not found", "NoMatchingParent")
         if reference.get("port") or reference.get("sectionName"):
             raise RuleError("port and sectionName of a Service are not supported")
         if any(rule.get("filters") for rule in self._spec.get("rules", [])):
@@ -205,7 +205,7 @@ class _RouteObject:
                 found.setdefault(host, []).append(listener)
             listener.attached += bool(common)
         if not found:
-            raise RuleError("no hostname is one of a listener", "NoMatchingListenerHostname")
+            raise RuleError("none of the hostnames matches a listener", "NoMatchingListenerHostname")
         made = []
         for host, serving in found.items():
             schemes = {each.scheme for each in serving}

@@ -87,7 +87,7 @@ def read_gateway(data: Data, age: Age, references: References, addresses: list[s
     if any(each and each not in addresses for each in asked):
         for listener in made.listeners:
             listener.is_usable = False
-        text = f"requests arrive only at {', '.join(addresses) or 'unknown addresses'}"
+        text = f"address not available; the ingress listens at {', '.join(addresses) or 'unknown addresses'}"
         made.conditions = [Condition("Accepted", False, "UnsupportedAddress", text)]
         usable = 0
     elif usable < len(given):
@@ -107,7 +107,9 @@ def _listener(gateway: Gateway, data: Data, references: References, counts: Coun
     if not wanted_port:
         accepted = Condition("Accepted", False, "UnsupportedProtocol", "only HTTP and HTTPS are supported")
     elif port != wanted_port:
-        accepted = Condition("Accepted", False, "PortUnavailable", f"{protocol} is served at port {wanted_port}")
+        accepted = Condition(
+            "Accepted", False, "PortUnavailable", f"{protocol} is supported only on port {wanted_port}"
+        )
     elif host and not HOST.fullmatch(host):
         accepted = Condition("Accepted", False, "Invalid", "the hostname is invalid")
     conflicted = Condition("Conflicted", False, "NoConflicts")
@@ -118,7 +120,9 @@ def _listener(gateway: Gateway, data: Data, references: References, counts: Coun
     asked = allowed.get("kinds", [])
     known = [each["kind"] for each in asked if each.get("group", GROUP) == GROUP and each.get("kind") in kinds]
     if len(known) < len(asked):
-        resolved = Condition("ResolvedRefs", False, "InvalidRouteKinds", f"{protocol} takes only {', '.join(kinds)}")
+        resolved = Condition(
+            "ResolvedRefs", False, "InvalidRouteKinds", f"{protocol} listeners allow only {', '.join(kinds)}"
+        )
     certificate = None
     if protocol == "HTTPS":
         found = _certificate(gateway, data.get("tls", {}), references)
@@ -145,7 +149,7 @@ def _listener(gateway: Gateway, data: Data, references: References, counts: Coun
 def _certificate(gateway: Gateway, tls: Data, references: References) -> SecretName | Problem:
     given = tls.get("certificateRefs", [])
     if tls.get("mode", "Terminate") != "Terminate" or not given:
-        return Problem("InvalidCertificateRef", "tls needs the mode Terminate and one of certificateRefs")
+        return Problem("InvalidCertificateRef", "tls needs the mode Terminate and an entry in certificateRefs")
     return references.certificate(gateway.namespace, given[0])
 
 

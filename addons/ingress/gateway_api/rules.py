@@ -139,7 +139,7 @@ def _http_match(match: Data) -> _Match:
         raise RuleError(f"paths of the type {kind} are not supported")
     pattern = _checked(for_whole_paths, value) if kind == "RegularExpression" else ""
     if not pattern and (not value.startswith("/") or len(value) > PATH_CHARACTERS_MAX):
-        raise RuleError(f"a path starts with / and has at most {PATH_CHARACTERS_MAX} characters")
+        raise RuleError(f"a path must start with / and have at most {PATH_CHARACTERS_MAX} characters")
     conditions: dict[str, Any] = {}
     if match.get("method"):
         conditions["method"] = match["method"]
@@ -169,7 +169,7 @@ def _grpc_match(match: Data) -> _Match:
     if called.get("type", "Exact") != "Exact":
         raise RuleError("patterns for services and methods are not supported")
     if not re.fullmatch(r"[\w.]{0,1000}", service, re.ASCII) or not re.fullmatch(r"\w{0,1000}", method, re.ASCII):
-        raise RuleError("this is no name of a service or method")
+        raise RuleError("invalid name of a gRPC service or method")
     conditions: dict[str, Any] = {}
     headers = _headers(match)
     if headers:
@@ -194,7 +194,7 @@ def _headers(match: Data) -> list[list[str]]:
     for each in _exact(match, "headers"):
         name = each.get("name", "")
         if not _HEADER.fullmatch(name):
-            raise RuleError(f"{name[:100]!r} is no name of a header")
+            raise RuleError(f"invalid header name {name[:100]!r}")
         found.setdefault(f"http_{name.lower().replace('-', '_')}", each.get("value", ""))
     return [[name, value] for name, value in found.items()]
 
@@ -206,7 +206,7 @@ def _filters(kind: str, filters: Sequence[Data]) -> tuple[dict[str, Any], dict[s
     kinds = [each.get("type", "") for each in filters]
     if len({*kinds}) < len(kinds) or {"RequestRedirect", "URLRewrite"} <= {*kinds}:
         raise RuleError(
-            "RequestRedirect and URLRewrite exclude each other, and no filter repeats", "IncompatibleFilters"
+            "RequestRedirect and URLRewrite cannot be combined, and a filter cannot be repeated", "IncompatibleFilters"
         )
     for each in filters:
         match each.get("type", ""):
@@ -241,7 +241,7 @@ def _changes(changes: Data) -> dict[str, Any]:
             raise RuleError(f"the header {name[:100]!r} cannot be changed")
     for _, value in (*pairs["set"], *pairs["add"]):
         if not (value.isascii() and value.isprintable() and len(value) <= TEXT_CHARACTERS_MAX):
-            raise RuleError(f"values of headers are at most {TEXT_CHARACTERS_MAX} printable characters")
+            raise RuleError(f"header values are limited to {TEXT_CHARACTERS_MAX} printable characters")
     return {**pairs, "remove": removed}
 
 
@@ -251,7 +251,7 @@ def _rewrite(given: Data) -> dict[str, Any]:
     host = given.get("hostname", "")
     if host:
         if not HOST.fullmatch(host) or host.startswith("*"):
-            raise RuleError(f"{host[:100]!r} is no host")
+            raise RuleError(f"invalid host name {host[:100]!r}")
         found["host"] = host
     path = given.get("path")
     if not path:
@@ -270,7 +270,7 @@ def _rewrite(given: Data) -> dict[str, Any]:
 def _redirect(given: Data) -> dict[str, Any]:
     scheme, port, status = given.get("scheme", ""), given.get("port", 0), given.get("statusCode", 302)
     if scheme not in ("", "http", "https") or status not in _REDIRECTS:
-        raise RuleError(f"redirects have the scheme http or https, and one of the codes {_REDIRECTS}")
+        raise RuleError(f"a redirect must have the scheme http or https, and one of the codes {_REDIRECTS}")
     found = {"status": status}
     if scheme:
         found["scheme"] = scheme
@@ -283,7 +283,7 @@ def _timeouts(given: Data) -> tuple[float, float, float]:
     """Return the seconds to connect, to send and to read."""
     text = given.get("backendRequest") or given.get("request") or "0s"
     if not _DURATION.fullmatch(text):
-        raise RuleError(f"{text[:100]!r} is no duration")
+        raise RuleError(f"invalid duration {text[:100]!r}; expected e.g. 30s")
     total = sum(int(number) * _UNITS_S[unit] for number, unit in re.findall(r"([0-9]+)(h|ms|m|s)", text))
     if "request" not in given and "backendRequest" not in given:
         return Options.timeouts_s

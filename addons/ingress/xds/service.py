@@ -67,7 +67,9 @@ class DiscoveryService:
         key = caller, str(context.peer()).rpartition(":")[0]
         source = self._sources.setdefault(key, _Source())
         if source.streams >= STREAMS_MAX:
-            await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, f"{caller} has {STREAMS_MAX} streams already")
+            await context.abort(
+                grpc.StatusCode.RESOURCE_EXHAUSTED, f"{caller} has reached the limit of {STREAMS_MAX} streams"
+            )
         source.streams += 1
         subscriptions = Subscriptions(self._cache, caller)
         reader = asyncio.create_task(self._read(requests, subscriptions, source))

@@ -168,10 +168,10 @@ async def test_certificates_that_browsers_reject_are_reported(world: World) -> N
         return len(await events("Warning")) == 3
 
     await eventually(are_reported, 20)
-    expired, mixed, missing = await events("Warning")
+    missing, expired, mixed = await events("Warning")
     assert expired.startswith("the certificate in the Secret 'old' expired at ")
-    assert mixed == "the key in the Secret 'mixed' belongs to another certificate"
-    assert missing == "there is no Secret 'none' of the type kubernetes.io/tls"
+    assert mixed == "the key in the Secret 'mixed' does not match its certificate"
+    assert missing == "Secret 'none' of type kubernetes.io/tls not found"
     # nginx would refuse all connections with the wrong key.
     assert [key for key in world.engine.entries if key.startswith("certificate ")] == ["certificate default/old"]
 

@@ -140,13 +140,13 @@ def test_a_pattern_that_removes_a_prefix_is_understood() -> None:
     ("annotations", "path", "text"),
     [
         ({"configuration_snippet": "return 200;"}, "/", "this annotation is not supported"),
-        ({"proxy_buffer_size": "32k"}, "/", "headers of responses have at most 16k"),
+        ({"proxy_buffer_size": "32k"}, "/", "response headers are limited to 16k"),
         ({"rewrite_target": "/a; return 200"}, "/", "this value is not supported"),
         ({"proxy_read_timeout": "1; }"}, "/", "this value is not supported"),
         ({"proxy_read_timeout": "9" * 5000}, "/", "this value is not supported"),
         ({"upstream_vhost": "a\nb"}, "/", "this value is not supported"),
         ({"proxy_body_size": "8 MB"}, "/", "this value is not supported"),
-        ({"enable_cors": "true", "cors_allow_origin": "a;b"}, "/", "is no origin"),
+        ({"enable_cors": "true", "cors_allow_origin": "a;b"}, "/", "invalid origin"),
         ({"auth_url": "http://auth"}, "/", "not supported, so all requests are refused"),
         ({"whitelist_source_range": "10.0.0.0/33"}, "/", "so all requests are refused"),
         ({}, "/a.*b$", "patterns need the annotation use-regex"),
@@ -154,7 +154,7 @@ def test_a_pattern_that_removes_a_prefix_is_understood() -> None:
         ({"use_regex": "true"}, "/(a", "invalid regular expression"),
         ({"use_regex": "true"}, r"/(a)\1", "invalid regular expression"),
         ({"use_regex": "true"}, "/(a{1000}){1000}", "regular expression"),
-        ({"use_regex": "true"}, f"/({'a' * 500})", "at most 500"),
+        ({"use_regex": "true"}, f"/({'a' * 500})", "limited to 500"),
     ],
 )
 def test_what_has_no_effect_is_named(annotations: dict[str, str], path: str, text: str) -> None:

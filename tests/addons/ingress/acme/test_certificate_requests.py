@@ -89,10 +89,10 @@ def test_other_certificates_are_replaced_at_once(found: Secret | None) -> None:
     ("request_hosts", "found", "text"),
     [
         (("*.example.com",), None, "dns-01"),
-        (("a b",), None, "is no host"),
+        (("a b",), None, "invalid host name"),
         (tuple(f"h{i}" for i in range(101)), None, "at most 100"),
-        (("a.example.com",), secret("a.example.com", issuer=""), "another source"),
-        (("a.example.com",), secret("a.example.com", kind="Opaque"), "another source"),
+        (("a.example.com",), secret("a.example.com", issuer=""), "was not created by the ingress"),
+        (("a.example.com",), secret("a.example.com", kind="Opaque"), "was not created by the ingress"),
     ],
 )
 def test_impossible_requests_say_why(request_hosts: tuple[str, ...], found: Secret | None, text: str) -> None:

@@ -159,5 +159,5 @@ async def test_secrets_of_users_stay(world: World) -> None:
     await world.plane.api.secrets.create(own)
     await world.create(HOST)
     [text] = await eventually(lambda: world.events("CertificateFailed"), 20)
-    assert "has another source" in text
+    assert "was not created by the ingress" in text
     assert (await world.plane.api.secrets.get("shop", namespace="default")).data == own.data
