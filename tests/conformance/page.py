@@ -17,8 +17,11 @@ REASONS = Path(__file__).with_name("open.tsv")
 HEAD = """\
 # Conformance
 
-Kubernetes' conformance tests check the behaviours below. Those that exist only for its REST interface are left out.
-`./dev conformance` runs our tests of them, in `tests/conformance/`, and writes this page.
+Kubernetes' conformance tests of about version 1.37 check the behaviours below. Those that exist only for its REST
+interface are left out. `./dev conformance` runs our own tests of them, in `tests/conformance/`, and writes this page.
+
+These are not Kubernetes' tests, and this is not a certification: about half of them use simulated nodes, and some
+check less than the original. [differences.md](differences.md#known-faults) lists faults that they do not find.
 
 """
 

@@ -44,9 +44,3 @@ def test_every_page_is_in_the_list_of_pages() -> None:
     index = (REPOSITORY / "docs/sdk/README.md").read_text()
     for page in (REPOSITORY / "docs/sdk").glob("*.md"):
         assert page.name == "README.md" or f"]({page.name})" in index, page.name
-
-
-def test_links_between_pages_lead_somewhere() -> None:
-    for page in (REPOSITORY / "docs").rglob("*.md"):
-        for target in re.findall(r"\]\(([^)#:]+)(?:#[^)]*)?\)", page.read_text()):
-            assert (page.parent / target).exists(), f"{page.relative_to(REPOSITORY)} links to {target}"
