@@ -36,7 +36,7 @@ def write(file: Path, parts: Mapping[str, Path], check: Callable[[Path], object]
     if file.exists():
         raise FileExistsError(f"{file} already exists")
     if not file.absolute().parent.is_dir():
-        raise FileNotFoundError(f"{file.parent} is no folder")
+        raise FileNotFoundError(f"{file.parent} is not a directory")
     unfinished = file.with_name(f"{file.name}.part")
     try:
         unfinished.unlink(missing_ok=True)
@@ -71,7 +71,7 @@ def _reading(file: Path) -> Iterator[tarfile.TarFile]:
             while content.read(1 << 20):
                 pass
     except (tarfile.TarError, gzip.BadGzipFile, EOFError, zlib.error) as error:
-        raise BackupError(f"{file} is no backup, or damaged: {error}") from error
+        raise BackupError(f"{file} is not a backup, or is damaged: {error}") from error
 
 
 def first_part(file: Path, name: str) -> str:
@@ -103,7 +103,7 @@ def extract(file: Path, names: re.Pattern[str], folder: Path) -> None:
         for each in archive:
             content = archive.extractfile(each) if each.isreg() and names.fullmatch(each.name) else None
             if content is None:
-                raise BackupError(f"{file}: {each.name!r} is no part of a backup")
+                raise BackupError(f"{file}: unexpected entry {each.name!r} in the backup")
             path = folder / each.name
             path.parent.mkdir(mode=0o700, exist_ok=True)
             with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as output:

@@ -60,7 +60,7 @@ def _extract(file: Path, folder: Path) -> None:
     archive.extract(file, _NAMES, folder)
     for name in (FILE.name, STORE, *(f"pki/{each}" for each in FILES)):
         if not (folder / name).exists():
-            raise BackupError(f"{file} is no complete backup: {name} is missing")
+            raise BackupError(f"{file} is not a complete backup: {name} is missing")
     try:
         for name in (CLUSTER_AUTHORITY, STORE_AUTHORITY):
             Authority.read(folder / "pki" / f"{name}.crt", folder / "pki" / f"{name}.key")
@@ -85,7 +85,7 @@ def describe(file: Path) -> ClusterSettings:
     try:
         return ClusterSettings.parse(json.dumps(json.loads(archive.first_part(file, FILE.name))["cluster"]))
     except (ValueError, KeyError, TypeError) as error:
-        raise BackupError(f"{file} is no backup of a cluster of several machines") from error
+        raise BackupError(f"{file} is not a backup of a cluster made by steer init") from error
 
 
 def unpack(file: Path, chosen: MachineSettings) -> None:

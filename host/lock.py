@@ -36,7 +36,7 @@ def exclusive(command: str, file: Path = FILE) -> Iterator[None]:
             fcntl.flock(content, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
             holder = content.read().strip() or "another command"
-            raise Locked(f"{holder} is changing this computer; wait until it has ended, and try again") from error
+            raise Locked(f"{holder} is changing this machine; wait for it to finish, and try again") from error
         content.truncate()
         content.write(f"{command} (process {os.getpid()})")
         content.flush()

@@ -65,7 +65,7 @@ def leave_store(chosen: MachineSettings, others: Sequence[str]) -> list[str]:
             "member list"
         ]
     if voters % 2 == 0:
-        return [f"{voters} control planes are left, which survive no more failures than {voters - 1}; add or reset one"]
+        return [f"{voters} control planes are left; an even number adds no fault tolerance, so add or reset one"]
     return []
 
 
@@ -92,7 +92,7 @@ async def delete_node(chosen: MachineSettings, others: Sequence[str]) -> list[st
         chosen: the settings of this computer.
         others: addresses of the other control planes. Without any, the cluster ends with this computer.
     """
-    by_hand = f"the cluster keeps the node; where you administer it: steer delete node {chosen.name}"
+    by_hand = f"the node is still registered; as an administrator, run steer delete node {chosen.name}"
     if not has_control_plane_keys():
         return [by_hand]
     if not others:

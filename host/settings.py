@@ -202,7 +202,7 @@ class MachineSettings:
 def check_cluster_name(name: object) -> None:
     """Raise ValueError if a cluster cannot have a name."""
     if not isinstance(name, str) or not _CLUSTER_NAME.fullmatch(name):
-        raise ValueError(f"{name!r} is not a name for a cluster: up to 53 letters, digits, dots, hyphens, underscores")
+        raise ValueError(f"{name!r} is not a valid cluster name: up to 53 letters, digits, dots, hyphens, underscores")
 
 
 def _known(kind: type[Any], content: Any) -> dict[str, Any]:

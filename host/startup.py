@@ -158,7 +158,7 @@ def _crash_check(services: ServiceManager) -> Callable[[], None]:
     def check() -> None:
         if failing := loops.find():
             logs = "; ".join(map(services.logs_command, failing))
-            raise StartFailed(_failure(f"{', '.join(failing)} failed again and again; see {logs}", services))
+            raise StartFailed(_failure(f"{', '.join(failing)} failed repeatedly; see {logs}", services))
 
     return check
 

@@ -21,7 +21,7 @@ class CommandFailed(Exception):
     """
 
     def __init__(self, command: Sequence[str], output: str) -> None:
-        super().__init__(f"{' '.join(command)}: {output.strip() or 'failed without a word'}")
+        super().__init__(f"{' '.join(command)}: {output.strip() or 'failed without output'}")
         self.command = command
         self.output = output
 
@@ -47,7 +47,7 @@ def run(*command: str | Path, timeout_s: float | None = None, stdin: str | None 
         try:
             output, said = _communicate(process, stdin, timeout_s)
         except subprocess.TimeoutExpired as error:
-            raise CommandFailed(words, f"did not end within {error.timeout:g} s") from error
+            raise CommandFailed(words, f"timed out after {error.timeout:g} s") from error
         finally:
             process.kill()
     if process.returncode != 0:

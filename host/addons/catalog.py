@@ -126,7 +126,7 @@ ADDONS = {
         ),
         Addon(
             "metrics",
-            "Metrics of the last 7 days, for steer top --since and PromQL",
+            "Metrics of the last 7 days, for steer top pods --since and PromQL",
             Path("/usr/bin/victoria-metrics"),
             "apt install victoria-metrics && systemctl disable --now victoria-metrics",
             (8428,),

@@ -15,20 +15,20 @@ if TYPE_CHECKING:
 
 
 def _control_plane() -> MachineSettings | None:
-    """Return the settings of this computer; None if it is no machine of a cluster."""
+    """Return the settings of this machine; None if it is not part of a cluster."""
     from host import settings
 
     known = settings.read()
     if known is not None and not known.is_control_plane:
-        raise CommandError("this machine has no control plane; steer addons works on one that has")
+        raise CommandError("this machine is not a control plane; run steer addons on one")
     return known
 
 
 def read_states() -> dict[str, str] | None:
-    """Return the states of the enabled addons by name; None if this computer is no machine of a cluster.
+    """Return the states of the enabled addons by name; None if this machine is not part of a cluster.
 
     Raises:
-        CommandError: this computer is a node.
+        CommandError: this machine is a node.
         ApiError: the cluster does not answer.
     """
     from steersman.client import connect
@@ -49,10 +49,10 @@ def read_states() -> dict[str, str] | None:
 
 
 def change(enable: Sequence[str] = (), disable: Sequence[str] = ()) -> bool:
-    """Enable and disable addons on all control planes; return False if this computer is no machine of a cluster.
+    """Enable and disable addons on all control planes; return False if this machine is not part of a cluster.
 
     Raises:
-        CommandError: this computer is a node.
+        CommandError: this machine is a node.
         AddonError: the objects of an addon were not accepted.
         RequirementsMissing: packages are missing, or ports are in use. Nothing has been changed.
         ApiError: the cluster does not answer.

@@ -9,10 +9,10 @@ from steer.errors import CommandError
 
 
 def save_cluster(file: Path) -> bool:
-    """Save the cluster of this computer to a file; return False if it is no machine of a cluster.
+    """Save the cluster of this machine to a file; return False if it is not part of a cluster.
 
     Raises:
-        CommandError: this computer is a node.
+        CommandError: this machine is a node.
         BackupError: the backup could not be read back.
         CommandFailed: the store does not answer.
         OSError: the file cannot be written, or exists.
@@ -24,8 +24,8 @@ def save_cluster(file: Path) -> bool:
     if known is None:
         return False
     if not known.is_control_plane:
-        raise CommandError("this machine has no control plane; steer backup saves the cluster on one that has")
-    with Progress().step(f"saving the cluster {known.cluster.name!r}, and reading the backup"):
+        raise CommandError("this machine is not a control plane; run steer backup on one")
+    with Progress().step(f"saving the cluster {known.cluster.name!r}, and verifying the backup"):
         size = backup.save(known, file)
     click.echo(f"{file}: {size} bytes")
     return True

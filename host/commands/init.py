@@ -52,7 +52,7 @@ def _addons(_context: click.Context, parameter: click.Parameter, value: str | No
 @click.command(
     epilog="""\b
 Examples:
-  steer init                             make this computer the first machine of a cluster
+  steer init                             make this machine the first of a cluster
   steer init --address 10.0.0.1          if it has several addresses
   steer init --cluster-name production
   steer init --patient                   on a Raspberry Pi, or an emulated machine
@@ -61,7 +61,9 @@ Examples:
 """
 )
 @click.option("--name", metavar="NAME", help="Name of the node.  [default: the host name]")
-@click.option("--address", metavar="IP", help="Address for the other machines.  [default: that of the default route]")
+@click.option(
+    "--address", metavar="IP", help="Address for the other machines.  [default: the address of the default route]"
+)
 @click.option(
     "--cluster-name", metavar="NAME", callback=_cluster_name, help="Name of the cluster.  [default: steersman]"
 )
@@ -83,7 +85,7 @@ Examples:
 @click.option(
     "--run-mode",
     type=click.Choice(["services", "static-pods", "self-hosted"]),
-    help="How control planes run: as services of the computer, as static pods, or as pods of the cluster itself.  "
+    help="How control planes run: as system services, as static pods, or as pods of the cluster itself.  "
     "[default: services]",
 )
 @click.option(
@@ -119,9 +121,9 @@ def init(
     from_backup: Path | None,
     patient: bool | None = None,
 ) -> None:
-    """Make this computer the first machine of a cluster: a control plane that also runs pods.
+    """Make this machine the first of a cluster: a control plane that also runs pods.
 
-    Further machines are added with steer join; the commands for that are printed. It can be run again after a failure,
+    It prints the steer join commands that add more machines. It can be run again after a failure,
     and restarts stopped services. steer reset undoes it.
     """
     from steersman.server import logs
@@ -151,7 +153,7 @@ def init(
         if from_backup is not None:
             if known is not None or cluster:
                 raise CommandError(
-                    "--from-backup restores all settings, on a computer without a cluster; steer init alone continues "
+                    "--from-backup restores all settings, on a machine without a cluster; steer init alone continues "
                     "after a failure, and steer reset deletes what is here"
                 )
             cluster = asdict(backup.describe(from_backup))
@@ -172,7 +174,7 @@ def init(
             if addons:
                 addon_commands.apply(chosen, progress, runner, enable=addons)
             if from_backup is not None:
-                # Their packages may be missing on this computer.
+                # Their packages may be missing on this machine.
                 addon_commands.warn(runner.run(addon_cluster.wait(chosen)))
             config = save_context(ctx, chosen)
             if known is not None and known.is_complete:
@@ -195,11 +197,9 @@ def _settings(
 
     if known is not None:
         if known.is_joining and not known.is_complete:
-            raise CommandError("this machine began to join a cluster; repeat that, or begin anew after steer reset")
+            raise CommandError("this machine has an unfinished steer join; repeat it, or run steer reset first")
         if not known.is_control_plane:
-            raise CommandError(
-                f"this machine is a node of the cluster {known.cluster.name!r}; steer reset removes it from there"
-            )
+            raise CommandError(f"this machine is a node of the cluster {known.cluster.name!r}; steer reset removes it")
         wanted = replace(
             known, name=name or known.name, address=address or known.address, cluster=replace(known.cluster, **cluster)
         )
@@ -213,7 +213,7 @@ def _settings(
         return known
     chosen = address or addresses.main_address()
     if not chosen:
-        raise CommandError("this machine has no default route, and not exactly one address; choose one with --address")
+        raise CommandError("this machine has no default route, and no address or several; choose one with --address")
     machine_address(chosen)
     settings = ClusterSettings(**cluster)
     _check_networks(chosen, settings)

@@ -27,10 +27,12 @@ Examples:
 @click.argument("server")
 @click.argument("token")
 @click.option("--name", metavar="NAME", help="Name of the node.  [default: the host name]")
-@click.option("--address", metavar="IP", help="Address for the other machines.  [default: that towards SERVER]")
+@click.option(
+    "--address", metavar="IP", help="Address for the other machines.  [default: the address of the route to SERVER]"
+)
 @click.pass_context
 def join(ctx: click.Context, server: str, token: str, name: str | None, address: str | None) -> None:
-    """Add this computer to the cluster of SERVER, the address of a control plane (or several, separated by commas).
+    """Add this machine to the cluster of SERVER, the address of a control plane (or several, separated by commas).
 
     TOKEN decides whether it becomes a node or also a control plane; "-" reads it from standard input. Nothing is
     changed until the cluster has accepted it. It can be run again after a failure; steer reset undoes it.
@@ -75,8 +77,8 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
             explain_sudo()
             if len(final.members) % 2 == 0:
                 click.echo(
-                    f"It has {len(final.members)} control planes. An even number survives no more failures than one "
-                    "less, so the last one votes when a further one joins."
+                    f"It has {len(final.members)} control planes. An even number adds no fault tolerance, so the "
+                    "newest one gets its vote when another one joins."
                 )
 
 
@@ -93,7 +95,7 @@ def _settings(
         raise CommandError("SERVER is the address of a control plane, or several separated by commas")
     if known is not None and known.is_complete:
         raise CommandError(
-            f"this machine is a member of the cluster {known.cluster.name!r} already; steer reset removes it from there"
+            f"this machine is a member of the cluster {known.cluster.name!r} already; steer reset removes it"
         )
     chosen = address or addresses.towards(servers[0], APISERVER_PORT)
     if not chosen:
@@ -105,7 +107,7 @@ def _settings(
         check_repetition(known, token)
     if known is not None and (known.name, known.address) != (wanted.name, wanted.address):
         raise CommandError(
-            f"this machine began to join as {known.name} ({known.address}); repeat that, "
-            "or begin anew after steer reset"
+            f"this machine has an unfinished steer join as {known.name} ({known.address}); repeat it, "
+            "or run steer reset first"
         )
     return wanted

@@ -1,4 +1,4 @@
-"""Checks of this computer before it becomes a machine of a cluster."""
+"""Checks of this machine before it joins a cluster."""
 
 from __future__ import annotations
 
@@ -44,9 +44,9 @@ def machine_name(given: str | None) -> str:
     """
     name = (given or socket.gethostname()).lower()
     if not _NAME.fullmatch(name) or len(name) > 253:
-        raise CommandError(f"{name!r} is not a name for a node; give one with --name, or set one with hostnamectl")
+        raise CommandError(f"{name!r} is not a valid node name; choose one with --name, or set one with hostnamectl")
     if is_reserved(name):
-        raise CommandError(f"the name {name!r} belongs to the control plane; give the node another one with --name")
+        raise CommandError(f"the name {name!r} belongs to the control plane; choose another with --name")
     return name
 
 

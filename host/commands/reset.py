@@ -13,7 +13,7 @@ from host.commands.errors import explained
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @click.pass_context
 def reset(ctx: click.Context, yes: bool) -> None:
-    """Remove this computer from its cluster, and delete all data that the cluster has on it.
+    """Remove this machine from its cluster, and delete all data that the cluster has on it.
 
     This undoes steer init and steer join. The data of a cluster is lost with its last control plane.
     """
@@ -29,12 +29,12 @@ def reset(ctx: click.Context, yes: bool) -> None:
         logs.configure("steer", level="error")
         known = resetting.read_settings()
         if known is None and not resetting.has_remains():
-            click.echo("This computer is not a machine of a cluster.")
+            click.echo("This machine is not part of a cluster.")
             return
         what = f"the cluster {known.cluster.name!r}" if known is not None else "its cluster"
         if not yes:
             click.confirm(
-                f"Remove this computer from {what}, and delete all data that the cluster has on it?", abort=True
+                f"Remove this machine from {what}, and delete all data that the cluster has on it?", abort=True
             )
         progress = Progress()
         warnings: list[str] = []

@@ -19,9 +19,9 @@ def _own_settings() -> MachineSettings:
 
     known = settings.read()
     if known is None:
-        raise CommandError("this computer is not a machine of a cluster; see steer init and steer join")
+        raise CommandError("this machine is not part of a cluster; see steer init and steer join")
     if not known.is_complete:
-        raise CommandError("this computer has not joined its cluster completely; repeat steer init or steer join")
+        raise CommandError("this machine has not finished joining its cluster; repeat steer init or steer join")
     if problem := address_change.describe(known):
         raise CommandError(problem)
     return known
@@ -29,10 +29,10 @@ def _own_settings() -> MachineSettings:
 
 @click.command(epilog="\b\nExamples:\n  ./install.sh && steer restart      upgrade, in a newer checkout")
 def restart() -> None:
-    """Restart the services of this computer in the version that is installed now.
+    """Restart the services of this machine, to run the installed version.
 
-    Pods run on. With three control planes no request fails if one computer is upgraded after the other, control planes
-    first. Minor versions may differ by one.
+    Pods keep running. With three control planes no request fails if one machine is upgraded after the other,
+    control planes first. Minor versions may differ by one.
     """
     import steersman
     from steersman.server import logs
@@ -47,12 +47,12 @@ def restart() -> None:
         with asyncio.Runner() as runner:
             runner.run(restarting.check_version(known))
             restarting.restart(known, Progress(), runner)
-        click.echo(f"This computer runs version {steersman.__version__}.")
+        click.echo(f"This machine runs version {steersman.__version__}.")
 
 
 @click.command(epilog="\b\nExamples:\n  steer start")
 def start() -> None:
-    """Start the services of this computer that do not run.
+    """Start the stopped services of this machine.
 
     Without systemd this is needed after a reboot.
     """
@@ -68,4 +68,4 @@ def start() -> None:
         with asyncio.Runner() as runner:
             started = startup.start(known, progress, runner)
             startup.wait_for_node(known, progress, runner)
-        click.echo(f"started {', '.join(started)}" if started else "All services run already.")
+        click.echo(f"started {', '.join(started)}" if started else "All services are already running.")

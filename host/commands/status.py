@@ -8,7 +8,7 @@ import click
 
 
 def show_services() -> bool:
-    """Print the services of this computer; return False if it is no machine of a cluster.
+    """Print the services of this machine; return False if it is not part of a cluster.
 
     Raises:
         SettingsError: its settings are damaged.
@@ -42,6 +42,6 @@ def show_services() -> bool:
         click.echo(f"\nerror: {problem}", err=True)
         raise SystemExit(1)
     if not states or not all(state.pid for state in states):
-        click.echo("\nNot all services run; steer start starts them.", err=True)
+        click.echo("\nSome services are not running; steer start starts them.", err=True)
         raise SystemExit(1)
     return True

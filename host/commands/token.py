@@ -26,7 +26,7 @@ def _own_settings() -> MachineSettings:
 
     known = settings.read()
     if known is None or not known.is_control_plane:
-        raise CommandError("this command runs on a control plane, as root; this computer has none")
+        raise CommandError("this machine is not a control plane; run the command on one, as root")
     return known
 
 
@@ -34,11 +34,13 @@ def _own_settings() -> MachineSettings:
     epilog="""\b
 Examples:
   steer token create                     for a node; valid for 24 hours
-  steer token create --control-plane     for a further control plane; valid for 2 hours
+  steer token create --control-plane     for another control plane; valid for 2 hours
   steer token create --ttl 30            minutes
 """
 )
-@click.option("--control-plane", is_flag=True, help="For a control plane. An earlier token of this kind ends.")
+@click.option(
+    "--control-plane", is_flag=True, help="Create a token for a control plane, which invalidates the previous one."
+)
 @click.option("--ttl", type=click.IntRange(1, 7 * 24 * 60), metavar="MINUTES", help="Lifetime in minutes.")
 def create(control_plane: bool, ttl: int | None) -> None:
     """Create a token, and print the command that uses it."""
@@ -70,7 +72,7 @@ async def print_join_commands(known: MachineSettings) -> None:
     """Print the commands with which further machines join."""
     control = await _join_command(known, None, is_for_control_plane=True)
     node = await _join_command(known, None, is_for_control_plane=False)
-    click.echo("Add control planes within 2 hours (three survive the loss of any one), on each computer:\n")
+    click.echo("Add control planes within 2 hours (three tolerate the failure of one), on each machine:\n")
     click.echo(f"  {control}\n")
     click.echo("Add nodes within 24 hours:\n")
     click.echo(f"  {node}\n")

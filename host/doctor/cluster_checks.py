@@ -167,7 +167,8 @@ def _results(node: str, number: int, outcomes: dict[str, Outcome], ports: Sequen
         machine=machine,
         ports={port: machine[key] for index, port in enumerate(ports) if (key := f"port/{index}") in machine},
         agent_problem=problem,
-        claim_problem=claim.problem or ("" if claim.report.get("write") == OK else "a written file is not read back"),
+        claim_problem=claim.problem
+        or ("" if claim.report.get("write") == OK else "a file that was written cannot be read back"),
     )
 
 

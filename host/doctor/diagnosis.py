@@ -79,7 +79,7 @@ def _grouped(pairs: Iterable[tuple[str, str]]) -> Iterator[tuple[str, str]]:
 def of_nodes(nodes: Sequence[Node]) -> Finding:
     """Name the nodes that are not ready, or short of a resource."""
     if not nodes:
-        return Finding("nodes", failures=["the cluster has none; steer join adds one"])
+        return Finding("nodes", failures=["the cluster has no nodes; steer join adds one"])
     causes = ((_not_ready(node), node.metadata.name) for node in nodes if why_not_ready(node))
     pressures = (
         (each.message, node.metadata.name)
@@ -102,7 +102,7 @@ def _not_ready(node: Node) -> str:
             "no heartbeats arrive; the machine is off, or its address has changed, or a firewall closes TCP port 6443 "
             "of the control planes; run steer doctor there"
         )
-    return why_not_ready(node) + ("; steer start there starts it" if ready.reason == AGENT_STOPPED else "")
+    return why_not_ready(node) + ("; run steer start there" if ready.reason == AGENT_STOPPED else "")
 
 
 def of_pods(problems: Mapping[str, str], tried: Sequence[str]) -> Finding:
@@ -267,7 +267,7 @@ def of_clocks(ahead_s: Mapping[str, float], nodes: Sequence[str]) -> Finding:
     if unknown := [node for node in nodes if node not in ahead_s]:
         warnings.append(f"not measured on {listed(unknown)}: the Lease was not renewed; run steer doctor there")
     largest_s = max(map(abs, ahead_s.values()), default=0.0)
-    summary = f"those of the nodes are within {largest_s:.1f} s of this machine's"
+    summary = f"the nodes' clocks are within {largest_s:.1f} s of this machine's"
     return Finding("clocks", summary, problems(CLOCK_FAILURE_S, float("inf")), warnings)
 
 

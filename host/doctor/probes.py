@@ -74,7 +74,7 @@ def _why_pending(pod: Pod) -> str:
     if pod.spec.node_name:
         return "the node agent has not started it"
     scheduled = condition(pod, "PodScheduled")
-    return str(scheduled.message) if scheduled is not None else "the scheduler has not placed it"
+    return str(scheduled.message) if scheduled is not None else "the scheduler has not assigned it to a node"
 
 
 class Probes:

@@ -55,7 +55,7 @@ def check_server(certificate: x509.Certificate, token: JoinToken, now: datetime)
         token.authority_key().verify(certificate.signature, certificate.tbs_certificate_bytes, ec.ECDSA(algorithm))
     except (InvalidSignature, UnsupportedAlgorithm) as error:
         raise WrongCluster(
-            "its certificate is not signed by the CA in the token: the token is another cluster's"
+            "its certificate is not signed by the CA in the token: the token is for a different cluster"
         ) from error
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -63,7 +63,7 @@ def check_server(certificate: x509.Certificate, token: JoinToken, now: datetime)
     except x509.ExtensionNotFound:
         hosts = []
     if SERVER_NAME not in hosts:
-        raise WrongCluster(f"it is no apiserver, but {certificate.subject.rfc4514_string()}")
+        raise WrongCluster(f"it is not an apiserver; its certificate is for {certificate.subject.rfc4514_string()}")
     if not certificate.not_valid_before_utc <= now <= certificate.not_valid_after_utc:
         raise WrongCluster(
             f"its certificate is valid from {certificate.not_valid_before_utc:%Y-%m-%d %H:%M} to "
@@ -125,5 +125,5 @@ def connect(servers: str, authority: bytes, token: JoinToken) -> Api:
 def explain(error: errors.ApiError) -> str:
     """Return what to do about an error of the cluster while joining."""
     if isinstance(error, errors.Unauthenticated):
-        return f"the cluster refused the token: {error.message}; steer token create, on a control plane, makes another"
+        return f"the cluster refused the token: {error.message}; run steer token create on a control plane"
     return error.message

@@ -57,14 +57,16 @@ def check_repetition(known: MachineSettings, token: JoinToken) -> None:
     Raises:
         JoinRefused: it began another way.
     """
-    anew = "or begin anew after steer reset"
+    anew = "or run steer reset first"
     if known.is_control_plane and not known.is_joining:
-        raise JoinRefused(f"steer init began to make this machine the first of a cluster; repeat that, {anew}")
+        raise JoinRefused(f"this machine has an unfinished steer init; repeat it, {anew}")
     authority = PKI / "ca.crt"
     if authority.exists() and point(x509.load_pem_x509_certificate(authority.read_bytes())) != token.authority:
-        raise JoinRefused(f"this machine began to join another cluster than the token's; join that one, {anew}")
+        raise JoinRefused(f"this machine has an unfinished join of a different cluster; use its token, {anew}")
     if token.encryption is None and (PKI / "ca.key").exists():
-        raise JoinRefused(f"this machine began to join as a control plane; use a token for control planes, {anew}")
+        raise JoinRefused(
+            f"this machine has an unfinished join as a control plane; use a token for control planes, {anew}"
+        )
 
 
 @dataclass(frozen=True)
@@ -133,7 +135,7 @@ async def _inquire(
         await _check_clock(api, clock)
         if not is_known and await _node_exists(api, name):
             raise JoinRefused(
-                f"the cluster has a node {name!r} already; choose another name with --name, "
+                f"a node named {name!r} already exists; choose another name with --name, "
                 f"or delete the old one first: steer delete node {name}"
             )
         published = await api.configmaps.get(SETTINGS_MAP, namespace="kube-system")

@@ -52,10 +52,10 @@ class JoinToken:
         secret, _, rest = rest.partition(".")
         bootstrap = f"{identifier}.{secret}"
         if not _BOOTSTRAP.fullmatch(bootstrap):
-            raise InvalidJoinToken("it does not begin like abcdef.0123456789abcdef")
+            raise InvalidJoinToken("it does not begin with an ID and a secret, such as abcdef.0123456789abcdef")
         if not rest:
             raise InvalidJoinToken(
-                "it ends after the bootstrap token; copy the whole word that steer token create printed"
+                "it ends after the bootstrap token; copy the whole token that steer token create printed"
             )
         authority, _, encryption = rest.partition(".")
         made = cls(
@@ -103,5 +103,5 @@ def _decode(text: str, size: int) -> bytes:
     except (binascii.Error, ValueError) as error:
         raise InvalidJoinToken(f"{text[:12]!r}... is not base64") from error
     if len(content) != size:
-        raise InvalidJoinToken("it is not complete; copy the whole word that steer token create printed")
+        raise InvalidJoinToken("it is not complete; copy the whole token that steer token create printed")
     return content

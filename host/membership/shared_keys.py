@@ -59,7 +59,7 @@ async def download(api: Api, key: bytes) -> dict[str, bytes]:
         KeysUnavailable: they belong to another token, or are gone.
         ApiError: the Secret cannot be read.
     """
-    newer = "a newer token replaced them, or they expired; steer token create --control-plane makes another"
+    newer = "a newer token replaced them, or they expired; run steer token create --control-plane"
     try:
         secret = await api.secrets.get(NAME, namespace=NAMESPACE)
     except errors.NotFound as error:

@@ -1,4 +1,4 @@
-"""Runs a service of this computer's control plane as its settings say.
+"""Runs a service of this machine's control plane as its settings say.
 
     python -m host.services.run apiserver
     python -m host.services.run ingress dashboard,ingress    # an addon, and all that are enabled
@@ -22,7 +22,7 @@ def program_of(chosen: MachineSettings, name: str) -> Program:
     """Return a service of a control plane. Raises SystemExit if it has none of this name."""
     found = next((program for program in chosen.control_programs if program.name == name), None)
     if found is None:
-        raise SystemExit(f"error: this computer has no service {name!r}")
+        raise SystemExit(f"error: this machine has no service {name!r}")
     return found
 
 
@@ -32,7 +32,7 @@ def main() -> None:
         raise SystemExit("usage: python -m host.services.run SERVICE [ADDON,...]")
     chosen = settings.read()
     if chosen is None:
-        raise SystemExit("error: this computer is no machine of a cluster")
+        raise SystemExit("error: this machine is not part of a cluster")
     name = sys.argv[1]
     SOCKETS.mkdir(mode=0o700, exist_ok=True)
     # The service inherits the lock, and its end releases it.

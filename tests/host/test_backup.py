@@ -39,7 +39,7 @@ def test_nothing_is_written_from_an_incomplete_backup(
     del parts[missing]
     file = tmp_path / "monday.backup"
     archive.write(file, parts, lambda _: None)
-    with pytest.raises(BackupError, match=f"monday.backup is no complete backup: {missing} is missing"):
+    with pytest.raises(BackupError, match=f"monday.backup is not a complete backup: {missing} is missing"):
         backup.unpack(file, MachineSettings("a", "10.0.0.1"))
     assert not (tmp_path / "restored").exists() and not (tmp_path / "restoring").exists()
 

@@ -54,10 +54,10 @@ def test_other_text_is_refused_with_the_reason(text: str, reason: str) -> None:
 
 def test_only_an_apiserver_of_the_tokens_cluster_is_trusted() -> None:
     check_server(server(), TOKEN, NOW)
-    with pytest.raises(WrongCluster, match="another cluster's"):
+    with pytest.raises(WrongCluster, match="for a different cluster"):
         check_server(server(Authority.create("cluster", now=NOW)), TOKEN, NOW)
     # A node has a certificate of the same CA.
-    with pytest.raises(WrongCluster, match="no apiserver"):
+    with pytest.raises(WrongCluster, match="not an apiserver"):
         check_server(server(AUTHORITY, "n1"), TOKEN, NOW)
     with pytest.raises(WrongCluster, match="the clock here says 2028"):
         check_server(server(), TOKEN, NOW + timedelta(days=800))
@@ -80,13 +80,13 @@ def test_a_machine_that_began_to_join_goes_on_in_the_same_way(tmp_path: Path, mo
     (tmp_path / "ca.crt").write_bytes(AUTHORITY.pem())
     check_repetition(began, TOKEN)
     other = JoinToken(TOKEN.bootstrap, point(Authority.create("cluster", now=NOW).certificate))
-    with pytest.raises(JoinRefused, match="began to join another cluster than the token's"):
+    with pytest.raises(JoinRefused, match="unfinished join of a different cluster"):
         check_repetition(began, other)
     (tmp_path / "ca.key").touch()
     check_repetition(began, TOKEN)
-    with pytest.raises(JoinRefused, match="began to join as a control plane"):
+    with pytest.raises(JoinRefused, match="unfinished join as a control plane"):
         check_repetition(began, JoinToken(TOKEN.bootstrap, TOKEN.authority))
-    with pytest.raises(JoinRefused, match="steer init began"):
+    with pytest.raises(JoinRefused, match="unfinished steer init"):
         check_repetition(MachineSettings("b", "10.0.0.2", members={"b": "10.0.0.2"}), TOKEN)
 
 

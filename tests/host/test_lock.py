@@ -17,7 +17,7 @@ def test_the_second_command_is_refused_and_told_of_the_first(tmp_path: Path, mon
     monkeypatch.setattr(requirements.os, "geteuid", lambda: 0)
     file = tmp_path / "lock"
     with lock.exclusive("steer init", file):
-        refused = pytest.raises(Locked, match=r"^steer init \(process \d+\) is changing this computer; wait")
+        refused = pytest.raises(Locked, match=r"^steer init \(process \d+\) is changing this machine; wait")
         with refused, lock.exclusive("steer join", file):
             pass
     refused = pytest.raises(Locked, match=r"^steer join \(process \d+\) is")

@@ -184,7 +184,7 @@ def test_a_cluster_is_restored_from_its_backup_on_another_computer(tmp_path: Pat
         file = str(tmp_path / "monday.backup")
         a.steer("backup", file)
         a.cut_power()
-        assert "is no backup" in refusal(b, "init", "--from-backup", "/etc/hostname")
+        assert "is not a backup" in refusal(b, "init", "--from-backup", "/etc/hostname")
         b.steer("init", "--from-backup", file)
         assert b.steer("get", "secret", "kept", "-o", "jsonpath={.data.word}").strip() == "YWJj"
         assert "'shop'" in b.steer("status") and ready_nodes(b) >= {"b"}
@@ -229,16 +229,19 @@ def test_a_computer_that_cannot_join_is_refused_before_anything_is_changed(tmp_p
         identifier, secret, authority = token.split(".")
         other = Authority.create("other", now=datetime.now(UTC))
         for wrong, reason in (
-            ("abc", "does not begin like"),
+            ("abc", "does not begin with"),
             (f"{identifier}.{secret}", "ends after the bootstrap token"),
             (token[:-5], "not complete"),
             (f"zzzzzz.{secret}.{authority}", "the bootstrap token is not valid"),
-            (str(JoinToken(f"{identifier}.{secret}", point(other.certificate))), "the token is another cluster's"),
+            (
+                str(JoinToken(f"{identifier}.{secret}", point(other.certificate))),
+                "the token is for a different cluster",
+            ),
         ):
             assert reason in refusal(b, "join", a.address, wrong)
-        assert "has a node 'a' already" in refusal(b, "join", a.address, token, "--name", "a")
+        assert "a node named 'a' already exists" in refusal(b, "join", a.address, token, "--name", "a")
         assert "does not have" in refusal(b, "join", a.address, token, "--address", "10.9.9.9")
-        assert "not a name for a node" in refusal(b, "join", a.address, token, "--name", "b_b")
+        assert "not a valid node name" in refusal(b, "join", a.address, token, "--name", "b_b")
         assert "overlap" in refusal(b, "init", "--pod-network", "10.96.0.0/12")
         assert "there is no addon 'ingres'" in refusal(b, "init", "--addons", "ingres")
         a.steer("token", "delete", identifier)

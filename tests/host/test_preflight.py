@@ -18,7 +18,7 @@ def test_a_host_name_with_capitals_becomes_a_name_of_a_node(monkeypatch: pytest.
 
 @pytest.mark.parametrize("name", ["Scheduler", "apiserver", "localhost", "kubernetes.default", "web.shop.svc"])
 def test_names_of_the_control_plane_are_refused_before_the_cluster_does(name: str) -> None:
-    with pytest.raises(CommandError, match="belongs to the control plane; give the node another one with --name"):
+    with pytest.raises(CommandError, match="belongs to the control plane; choose another with --name"):
         machine_name(name)
 
 

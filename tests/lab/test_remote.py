@@ -99,9 +99,9 @@ def test_the_commands_of_a_lab_work_on_machines_that_ssh_reaches(tmp_path: Path)
         eventually_sync(lambda: steer("get", "nodes").count(" Ready ") == 4, 60)
         steer("lab", "remove-node", str(file), d.address)
         assert steer("get", "nodes").count(" Ready ") == 3 and d.address not in file.read_text()
-        assert "not a machine of a cluster" in d.steer("reset")
+        assert "not part of a cluster" in d.steer("reset")
         steer("lab", "down", str(file), "--yes")
-        assert "not a machine of a cluster" in a.steer("reset")
+        assert "not part of a cluster" in a.steer("reset")
 
 
 def refusal(folder: Path, text: str) -> str:
