@@ -96,7 +96,7 @@ Examples:
     "--control-planes",
     type=int,
     metavar="N",
-    help="Machines with a control plane: 1, 3 or 5. With three, the loss of one is not noticed.  [default: 1]",
+    help="Machines with a control plane: 1, 3 or 5. Three tolerate the failure of one.  [default: 1]",
 )
 @click.option("--demo", is_flag=True, help="Apply examples/web.yaml and show its responses.")
 @click.option(

@@ -266,7 +266,7 @@ def run(ctx: click.Context, lab: str, machine: str | None, command: tuple[str, .
         for name, done in zip(machines, waiting, strict=True):
             error = done.exception()
             if isinstance(error, subprocesses.CommandFailed):
-                failures.append(f"{name}: {error.output.strip() or 'failed without a word'}")
+                failures.append(f"{name}: {error.output.strip() or 'failed without output'}")
                 continue
             for line in done.result().splitlines():
                 click.echo(line if machine else f"{name}: {line}")

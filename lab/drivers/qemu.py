@@ -112,6 +112,14 @@ class QemuDriver(VirtualDriver):
         )
 
     @override
+    def up(self) -> list[str]:
+        try:
+            return super().up()
+        finally:
+            if not self._lab.home.exists():
+                rootless.release(self._lab)
+
+    @override
     def _record(self) -> None:
         # A wrong image or size leaves no lab, whose settings could then not be changed.
         if not self._image_record.exists():

@@ -9,17 +9,23 @@ root=$directory/root
 script=$(cat)
 umask 022
 
+# Runs a command, and shows the end of its output if it fails.
+quietly() {
+    "$@" </dev/null >"$directory/log" 2>&1 || {
+        tail -n 15 "$directory/log" >&2
+        exit 1
+    }
+    rm "$directory/log"
+}
+
 # The initial RAM disk has only the drivers of the root file system: unpacking all takes half a minute in emulation.
 initrd='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"
 echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"
 printf "%s\\n" virtio_pci virtio_blk ext4 >"$1/usr/share/initramfs-tools/modules.d/lab"'
 # Debian's tools keep files in TMPDIR, which must be open to the user _apt.
-TMPDIR=/tmp mmdebstrap --mode=unshare --variant=important --keyring="$keyring" --include="$packages" \
-    --setup-hook="$initrd" --dpkgopt=force-unsafe-io "$suite" "$root" </dev/null >"$directory/log" 2>&1 || {
-    tail -n 15 "$directory/log" >&2
-    exit 1
-}
-rm "$directory/log" "$root/etc/dpkg/dpkg.cfg.d/99mmdebstrap"
+quietly env TMPDIR=/tmp mmdebstrap --mode=unshare --variant=important --keyring="$keyring" --include="$packages" \
+    --setup-hook="$initrd" --dpkgopt=force-unsafe-io "$suite" "$root"
+rm "$root/etc/dpkg/dpkg.cfg.d/99mmdebstrap"
 
 if [ -n "$script" ]; then
     # pip finds its index as on this computer. The settings stay out of the image: they may hold credentials.
@@ -34,8 +40,8 @@ if [ -n "$script" ]; then
     for file in /etc/pip.conf "$HOME/.pip/pip.conf" "$HOME/.config/pip/pip.conf" "${PIP_CONFIG_FILE:-}"; do
         [ ! -f "$file" ] || cp "$file" "$root/run/pip.conf"
     done
-    PATH=/usr/sbin:/usr/bin LC_ALL=C.UTF-8 HOME=/root TMPDIR=/tmp PIP_CERT=/run/ca.crt PIP_CONFIG_FILE=/run/pip.conf \
-        chroot "$root" sh -euc "$script"
+    quietly env PATH=/usr/sbin:/usr/bin LC_ALL=C.UTF-8 HOME=/root TMPDIR=/tmp PIP_CONFIG_FILE=/run/pip.conf \
+        PIP_CERT=/run/ca.crt REQUESTS_CA_BUNDLE=/run/ca.crt SSL_CERT_FILE=/run/ca.crt chroot "$root" sh -euc "$script"
     umount --lazy "$root/run" "$root/dev" "$root/proc"
     umount "$root/etc/hosts" 2>/dev/null || :
 fi

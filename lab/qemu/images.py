@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NotRequired, TypedDict
 
 from host.progress import Progress
-from host.subprocesses import run
+from host.subprocesses import CommandFailed, run
 from lab.drivers.driver import DriverError
 
 SUITE = "trixie"
@@ -79,7 +79,7 @@ def debian(store: Path, packages: Sequence[str], script: str, progress: Progress
         progress: shows the build.
 
     Raises:
-        CommandFailed: the build failed. Nothing of it is left.
+        DriverError: the build failed. Nothing of it is left.
     """
     include = ",".join(sorted({*STOCK_PACKAGES, *packages}))
     digest = hashlib.sha256(json.dumps([SUITE, include, script, _BUILD.read_text()]).encode()).hexdigest()
@@ -87,7 +87,14 @@ def debian(store: Path, packages: Sequence[str], script: str, progress: Progress
     def build(directory: Path) -> None:
         with progress.step(f"building an image of Debian {SUITE}, once"):
             isolated = ("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc")
-            run(*isolated, "sh", _BUILD, directory, SUITE, KEYRING, include, stdin=script, timeout_s=BUILD_TIMEOUT_S)
+            try:
+                run(
+                    *isolated, "sh", _BUILD, directory, SUITE, KEYRING, include, stdin=script, timeout_s=BUILD_TIMEOUT_S
+                )
+            except CommandFailed as error:
+                raise DriverError(
+                    f"cannot build the image, for which apt and pip must reach their registries:\n{error.output.strip()}"
+                ) from error
 
     return _stored(store / f"debian-{digest[:16]}", build)
 

@@ -63,7 +63,7 @@ class RemoteCluster:
             # Without the progress that steer shows before its error.
             said = error.output.strip()
             reason = said.partition("error: ")[2] or said
-            raise RemoteFailed(f"{machine.host}: {reason or 'failed without a word'}") from error
+            raise RemoteFailed(f"{machine.host}: {reason or 'failed without output'}") from error
 
     def steer(self, machine: RemoteMachine, *words: str, stdin: str = "") -> str:
         """Run `steer` on a machine. Raises RemoteFailed."""
