@@ -93,7 +93,7 @@ def debian(store: Path, packages: Sequence[str], script: str, progress: Progress
                 )
             except CommandFailed as error:
                 raise DriverError(
-                    f"cannot build the image, for which apt and pip must reach their registries:\n{error.output.strip()}"
+                    f"cannot build the image; apt and pip must reach their registries:\n{error.output.strip()}"
                 ) from error
 
     return _stored(store / f"debian-{digest[:16]}", build)
