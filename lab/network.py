@@ -70,7 +70,8 @@ def add(namespace: str) -> bool:
             return False
         # A name without its namespace is what a reboot leaves where /run is on a disk.
         path.unlink()
-    run("ip", "netns", "add", namespace)
+    # ip returns to the namespace that it started in. In a user namespace it may not return to the computer's.
+    run("unshare", "--net", "ip", "netns", "add", namespace)
     return True
 
 

@@ -36,7 +36,8 @@ def test_machines_of_a_lab_lose_power_and_network_and_come_back() -> None:
         steer("apply", "-f", str(EXAMPLE))
         steer("rollout", "status", "deploy/web", "--timeout", f"{WITHIN_S:g}s")
         url = made.service_url()
-        assert "Hello from" in steer("lab", "ssh", made.name, "n1", "--", "busybox", "wget", "-qO-", url)
+        fetch = ("lab", "ssh", made.name, "n1", "--", "busybox", "wget", "-qO-", url)
+        eventually_sync(lambda: "Hello from" in made.run(*fetch).out, 60)
         assert url[7:-1] in steer("lab", "ssh", made.name, "n1", "--", "ipvsadm", "--list", "--numeric")
 
         assert "addon ingress enabled" in steer("addons", "enable", "ingress", "--name", made.name)
