@@ -70,7 +70,7 @@ def test_a_user_gets_a_cluster_on_machines_of_the_size_in_the_file(lab):
     assert "started control, n1" in said
     assert "The machines are emulated" in said or "✗" not in said
     cpus, memory_kib, disk_gib = lab.shell(
-        "n1", "nproc; awk '/MemTotal/ {print $2}' /proc/meminfo; df --output=size -BG / | tr -dc 0-9"
+        "n1", "nproc; awk '/MemTotal/ {print $2}' /proc/meminfo; df --output=size -BG / | tail -n 1 | tr -dc 0-9"
     ).split()
     assert (cpus, disk_gib) == ("1", "6") and 1300 < int(memory_kib) / 1024 <= 1500
     lab.steer("apply", "-f", str(EXAMPLE))
