@@ -70,7 +70,7 @@ async def check_cluster(api: Api, context: Context, names: Sequence[str], report
     tried = sorted(ready, key=lambda node: ROLE_LABEL not in node.metadata.labels)[:NODES_MAX]
     if not tried:
         return
-    # A short outage of the apiserver is no reason to give up now.
+    # Retry through a short outage of the apiserver.
     api.wait_for_server = True
     probes, clocks = Probes(api), NodeClocks(api)
     watching = asyncio.create_task(clocks.run())

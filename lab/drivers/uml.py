@@ -11,11 +11,15 @@ from typing_extensions import override
 
 from host import requirements
 from host.machine import Machine
+from host.progress import Progress
 from host.requirements import FILES, MODE_PROGRAMS, PROGRAMS
-from lab.drivers.virtual import VirtualDriver
+from lab.drivers import description
+from lab.drivers.virtual import VirtualDriver, file_of, recorded
 from lab.layout import FABRIC_NETWORK
 from lab.uml import kernel, root
 from lab.virtual import fabric, process
+
+__all__ = ["DISK_MIB", "MEMORY_MIB", "UmlDriver", "file_of"]
 
 DISK_MIB, MEMORY_MIB = 8192, 1536
 _PACKAGES = {
@@ -58,6 +62,12 @@ class UmlDriver(VirtualDriver):
 
     # The machines have the files of this computer.
     _steer = str(Path(sys.executable).with_name("steer"))
+
+    @classmethod
+    def existing(cls, name: str, config: Path, progress: Progress) -> UmlDriver | None:
+        """Return the driver of a lab with a name; None if there is none with this driver."""
+        known = recorded(name)
+        return cls(known, config, progress) if known is not None and known.driver == description.UML else None
 
     @property
     @override

@@ -147,3 +147,16 @@ def test_a_snapshot_is_the_same_after_all_files_have_changed(tmp_path: Path) -> 
         snapshots.save("../first")
     snapshots.delete("first")
     assert snapshots.names() == []
+
+
+def test_the_released_names_of_the_driver_uml_work(tmp_path, monkeypatch):
+    from lab.drivers.uml import file_of
+    from lab.uml import fabric, machine, relay
+
+    assert fabric.PORTS["apiserver"] == 6443 and machine.OFF_WITHIN_S > 0 and relay.CONNECT_S > 0
+    monkeypatch.setattr("lab.layout.SOCKET_PATH_MAX", 1000)
+    monkeypatch.setenv("STEERSMAN_LAB_ROOT", str(tmp_path))
+    assert UmlDriver.existing("a", tmp_path, Progress()) is None
+    file_of("a").parent.mkdir()
+    file_of("a").write_text("{name: a, driver: uml, nodes: 1}")
+    assert UmlDriver.existing("a", tmp_path, Progress()).machines == ["control", "n1"]
