@@ -18,6 +18,7 @@ from pathlib import Path
 from host.subprocesses import run
 from tests.support.eventually import eventually_sync
 from tests.support.steer_command import Done
+from tools.releases import releases
 
 STEER = Path(sys.executable).with_name("steer")
 ROOT = Path(__file__).resolve().parents[2]
@@ -154,9 +155,9 @@ class Computer:
 
 
 def earlier_build(folder: Path) -> Path:
-    """Make a folder with an earlier build: commit $UPGRADE_FROM, by default the one that recorded the last release."""
+    """Make a folder with an earlier build: commit $UPGRADE_FROM, by default the last release."""
     git = ("git", "-C", ROOT)
-    commit = os.environ.get("UPGRADE_FROM") or run(*git, "log", "-1", "--format=%H", "--", "proto/released.txt").strip()
+    commit = os.environ.get("UPGRADE_FROM") or releases()[-1].commit
     folder.mkdir()
     archive = folder.with_suffix(".tar")
     run(*git, "archive", "--output", archive, commit)
