@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import random
-from collections.abc import AsyncIterator, Callable
+from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from importlib import metadata
 from pathlib import Path
+from typing import cast
 
 from steersman import config
 from steersman.clock import Clock
 from steersman.config import Context
 from steersman.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles
+from steersman.testing import services
 
 GROUP = "steersman.testing"
 SERVER_NAME = "apiserver"
@@ -90,6 +92,5 @@ def service(name: str) -> Service:
         MissingServiceError: the service is not installed.
     """
     for entry in metadata.entry_points(group=GROUP, name=name):
-        found: Callable[[Environment], AsyncIterator[None]] = entry.load()
-        return found  # type: ignore[return-value]
+        return cast(Service, services.load(entry))
     raise MissingServiceError(name)
