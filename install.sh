@@ -5,7 +5,7 @@
 #   ./install.sh --labs    also the programs that steer up needs
 #
 # It downloads with apt and pip only, so it works offline with a local apt source, PIP_NO_INDEX=1 and PIP_FIND_LINKS:
-#   apt   those of MACHINE_PACKAGES in packaging/system_packages.sh whose programs are missing, and python3-venv
+#   apt   those of MACHINE_PACKAGES in host/system_packages.sh whose programs are missing, and python3-venv
 #   pip   packaging/install.lock, which has the tools for building too. Its hashes are checked, so get the files with
 #         pip download --no-deps --python-version 3.13 -r packaging/install.lock
 #
@@ -14,7 +14,7 @@
 set -eu
 umask 022
 cd "$(dirname "$0")"
-. packaging/system_packages.sh
+. host/system_packages.sh
 
 TARGET=/opt/steersman
 NEXT=$TARGET.next
@@ -56,6 +56,8 @@ install_dependencies() {
 # Builds in a copy: the sources may be read-only, or belong to a user who does not want root's files in them.
 install_steersman() {
     mkdir "$work/source" && cp -RL $SOURCES "$work/source" || return 1
+    STEERSMAN_VERSION=$($NEXT/bin/python -I tools/source_version.py) || return 1
+    export STEERSMAN_VERSION
     for project in . packaging/server; do
         (cd "$work/source/$project" && $NEXT/bin/python -I -m hatchling build -t wheel -d "$work/wheels") || return 1
     done
@@ -124,7 +126,7 @@ step "bytecode" compile_bytecode
 step "trial of steer" $NEXT/bin/steer init --help
 switch
 
-say "Steersman is installed in $TARGET, and its command is $COMMAND."
+say "Steersman $STEERSMAN_VERSION is installed in $TARGET, and its command is $COMMAND."
 if [ -n "$is_upgrade" ]; then
     say "If this machine is in a cluster, run steer restart now. After that, $PREVIOUS can be deleted."
 else

@@ -12,6 +12,7 @@ ENV PATH=/opt/venv/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/
     PYTHONPATH=/opt/steersman:/opt/steersman/sdk:/opt/steersman/cli
 WORKDIR /opt/steersman
 COPY . .
+ARG STEERSMAN_VERSION
 RUN python tools/generate.py && python -m compileall -q -j 0 . \
     && useradd --uid 10001 --no-create-home steersman \
     && install -d -o steersman -g steersman -m 0700 /etc/steersman /var/lib/steersman

@@ -7,6 +7,7 @@ x-build: &build
   network: ${STEERSMAN_BUILD_NETWORK:-default}
   args:
     BASE: ${STEERSMAN_BASE_IMAGE:-debian:12-slim}
+    STEERSMAN_VERSION: ${STEERSMAN_VERSION:-}
 
 x-service: &service
   restart: unless-stopped

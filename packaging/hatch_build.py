@@ -1,4 +1,4 @@
-"""Generates the code of proto/ before a wheel is built, because neither git nor the sdist has it."""
+"""Generates the code of proto/ and the version before a build, because git has neither."""
 
 from __future__ import annotations
 

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING
 
 import generate_stubs
 import generate_sync_client
+import source_version
 
 if TYPE_CHECKING:
     from google.protobuf.descriptor_pb2 import FileDescriptorSet
@@ -300,6 +301,7 @@ def exclusive() -> Iterator[None]:
 
 def generate(*, force: bool) -> None:
     """Generate all files, unless they are current."""
+    source_version.write_module()
     sources = sorted(PROTO.rglob("*.proto"))
     stamp = fingerprint(sources)
     folders = output_folders(sources)

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import base64
 import importlib.metadata
+import importlib.resources
 import importlib.util
 import io
 import re
 import shlex
 import tarfile
-from pathlib import Path
 
 HOME = "/opt/steersman"
 STEER = "/usr/local/bin/steer"
@@ -23,8 +23,7 @@ _MODULES = (
     *("grpcwire", "steersman", "steer", "etcd", "cri", "csi", "envoy", "gobgp"),
     *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy", "addons", "host", "lab"),
 )
-# A link to the file that install.sh uses.
-_SYSTEM_PACKAGES = Path(__file__).with_name("system_packages.sh")
+_SYSTEM_PACKAGES = importlib.resources.files("host") / "system_packages.sh"
 ADDON_PACKAGES = ("libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics")
 _DEPENDENCIES_SCRIPT = """
 step() {{ shift; "$@" >&2; }}

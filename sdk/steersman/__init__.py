@@ -17,6 +17,8 @@ from __future__ import annotations
 
 import importlib
 
+from steersman._version import __version__
+
 # Type checkers take it for true. Importing `typing` would be most of the time of importing this module.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -59,8 +61,6 @@ if TYPE_CHECKING:
     from steersman.controller.program import run_controller as run_controller
     from steersman.resource import WatchEvent as WatchEvent
     from steersman.rules.conditions import is_terminating as is_terminating
-
-__version__ = "0.1.0"
 
 # Module of each lazily imported name.
 _HOMES = {

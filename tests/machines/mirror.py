@@ -35,7 +35,7 @@ def server(directory, address=GATEWAY):
 def download():
     """Return a directory with all packages that the manual's commands, Docker and ufw need."""
     lists = '. "$1"; echo $MACHINE_PACKAGES $LAB_PACKAGES'
-    own = run("sh", "-c", lists, "sh", REPOSITORY / "packaging" / "system_packages.sh").split()
+    own = run("sh", "-c", lists, "sh", REPOSITORY / "host" / "system_packages.sh").split()
     # With the stock packages, apt chooses the alternatives that it chooses on a machine.
     stock = [each for each in images.STOCK_PACKAGES if not each.startswith("linux-image")]
     packages = ",".join([*own, *stock, *software.ADDON_PACKAGES, "python3-venv", "docker.io", "docker-cli", "ufw"])

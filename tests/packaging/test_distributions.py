@@ -9,6 +9,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
+import steersman
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 MANIFEST = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
@@ -26,15 +27,23 @@ async def main():
 
 asyncio.run(main())
 """
+OWN_PACKAGES = ("apiserver", "controllers", "host", "scheduler", "store")
+PROJECT = f"import controllers\n{CLUSTER}\nprint({{__import__(name).OWNER for name in {OWN_PACKAGES}}})"
+
+
+def build(target: str, project: Path, folder: Path) -> None:
+    subprocess.run([sys.executable, "-m", "hatchling", "build", "-t", target, "-d", folder], cwd=project, check=True)
 
 
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
-    """The wheels of the SDK and the server."""
+    """The wheels of the SDK and the server, built from their sdists."""
     folder = tmp_path_factory.mktemp("wheels")
     for project in (ROOT, ROOT / "packaging" / "server"):
-        build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(folder)]
-        subprocess.run(build, cwd=project, check=True, capture_output=True)
+        build("sdist", project, folder)
+    for sdist in folder.glob("*.tar.gz"):
+        subprocess.run(["tar", "-xf", sdist], cwd=folder, check=True)
+        build("wheel", folder / sdist.name.removesuffix(".tar.gz"), folder)
     [sdk], [server] = folder.glob("steersman-*.whl"), folder.glob("steersman_server-*.whl")
     return sdk, server
 
@@ -78,7 +87,7 @@ def test_the_sdk_and_steer_come_with_what_they_need_and_no_more(wheels: tuple[Pa
     environment = Environment(tmp_path / "sdk", wheels[0])
     installed = environment.pip("list").lower()
     assert not {"numpy", "pysyncobj", "supervisor"} & set(installed.split())
-    assert "0.1.0" in environment.run("steer", "version", "--client")
+    assert steersman.__version__ in environment.run("steer", "version", "--client")
     assert "no problems found" in environment.run("steer", "lint", "-f", "-", stdin=MANIFEST)
     assert "steersman-server" in environment.run("steer", "up", code=2)
     environment.run("python", "-c", "import steersman, steersman.sync; steersman.Manager, steersman.core.v1.Pod()")
@@ -89,9 +98,29 @@ def test_the_sdk_and_steer_come_with_what_they_need_and_no_more(wheels: tuple[Pa
     assert "needs the package steersman-server" in environment.run("python", "-c", "import steersman.testing", code=1)
 
 
+def write_own_packages(directory: Path) -> None:
+    for name in OWN_PACKAGES:
+        (directory / name).mkdir()
+        (directory / name / "__init__.py").write_text("OWNER = 'user'\n")
+
+
+def test_a_control_plane_starts_in_a_project_whose_packages_have_the_names_of_services(tmp_path: Path) -> None:
+    write_own_packages(tmp_path)
+    done = subprocess.run([sys.executable, "-c", PROJECT], cwd=tmp_path, capture_output=True, text=True)
+    assert done.stdout.splitlines()[-2:] == ["b", "{'user'}"], done.stderr
+
+
+def test_the_services_overwrite_no_package_of_a_user(wheels: tuple[Path, Path]) -> None:
+    assert packages(wheels[1]) == {"steersman_server", "zz_steersman_server.pth"}
+
+
 @pytest.mark.long
-def test_the_services_run_in_an_environment_of_their_own(wheels: tuple[Path, Path], tmp_path: Path) -> None:
+def test_the_services_run_from_their_wheel_even_beside_installed_packages_of_a_user(
+    wheels: tuple[Path, Path], tmp_path: Path
+) -> None:
     environment = Environment(tmp_path / "server", *wheels)
     assert "--data-dir" in environment.run("python", "-m", "store", "--help")
     assert "--nodes" in environment.run("steer", "up", "--help")
     assert environment.run("python", "-c", CLUSTER).splitlines()[-1] == "b"
+    write_own_packages(*environment.programs.parent.glob("lib/python*/site-packages"))
+    assert environment.run("python", "-c", PROJECT).splitlines()[-2:] == ["b", "{'user'}"]

@@ -9,7 +9,7 @@ import pytest
 
 from tests.packaging.overlay_root import REPOSITORY, SOURCE, overlay_root
 
-PACKAGES = "/opt/steersman/lib/python3*/site-packages"
+PACKAGES = "/opt/steersman/lib/python3*/site-packages/steersman_server"
 
 
 def pins(lock: str) -> set[str]:

@@ -62,7 +62,7 @@ class Debian:
 
     def packages(self, names: str, *, before: str = "") -> Done:
         step = 'step() { shift; "$@" || exit 1; }'
-        return self.root.run(f". {SOURCE}/packaging/system_packages.sh; {step}; {before}\npackages {names}")
+        return self.root.run(f". {SOURCE}/host/system_packages.sh; {step}; {before}\npackages {names}")
 
 
 @pytest.fixture

@@ -1,1 +1,0 @@
-../../packaging/system_packages.sh
