@@ -2,7 +2,7 @@
 # A newcomer's machine: a pristine Debian root with nothing but git and Python, a clean clone, and the two commands of
 # the README in it. What somebody installed by hand on this machine is not there, so a missing step of the set-up shows.
 #
-#   sh tools/clean_machine_test.sh            make the root, run ./dev up, ./dev down and ./dev test in it, remove it
+#   sh tools/clean_machine_test.sh            make the root, run ./dev up, down, test and test-all in it, remove it
 #   sh tools/clean_machine_test.sh --keep     leave the root behind, to look around in it
 #
 # Only the package managers' settings are taken over from this machine, so that they find their registries.
@@ -79,4 +79,6 @@ left=$(grep -als -e "[h]ost.services.supervisord" -e "bin/[c]ontainerd" /proc/[0
 [ -z "$left$(ip netns list)" ] || { echo "down has left processes or namespaces behind: $left" >&2; exit 1; }'
 say "./dev test"
 inside './dev test'
-say "both commands work on a fresh machine"
+say "./dev test-all --rest"
+inside './dev test-all --rest'
+say "all commands work on a fresh machine"
