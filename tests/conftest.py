@@ -6,8 +6,12 @@ import logging
 import os
 import sys
 
+import pytest
 import structlog
 from hypothesis import HealthCheck, settings
+
+pytest.register_assert_rewrite("tests.support")
+pytest_plugins = ["tests.support.quarantine"]
 
 # Some tests run `steer` in their own process, where the log of an apiserver must not become part of its output.
 structlog.configure(
@@ -21,3 +25,10 @@ settings.register_profile(
     "steersman", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=bool(os.environ.get("CI"))
 )
 settings.load_profile("steersman")
+
+
+def pytest_sessionstart(session):
+    if not hasattr(session.config, "workerinput"):
+        from tests.support import leftovers
+
+        leftovers.remove_all()

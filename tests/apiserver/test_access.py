@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from steersman import errors
 from steersman.client import Api
-from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, pod
+from tests.support.apiserver.objects import lease
+from tests.support.apiserver.server import Served
 
 
 async def test_clients_without_a_certificate_are_anonymous(served: Served) -> None:
@@ -38,12 +38,6 @@ async def test_a_known_user_without_rights_may_do_nothing(served: Served) -> Non
 async def test_a_name_like_a_nodes_is_not_enough_to_be_one(served: Served) -> None:
     with pytest.raises(errors.Forbidden):
         await served.as_user("system:node:n1").pods.list()
-
-
-def lease(name: str, namespace: str = "kube-node-lease") -> Lease:
-    made = Lease()
-    made.metadata.name, made.metadata.namespace = name, namespace
-    return made
 
 
 async def test_a_node_can_write_only_its_own_objects(served: Served, api: Api) -> None:

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 from steersman import errors
 from steersman.client import Api
-from steersman.core.v1 import PersistentVolumeClaim
 from steersman.node.v1 import RuntimeClass
 from steersman.node_channels import node_channels
 from steersman.server.tls import TLSFiles
@@ -18,15 +17,10 @@ from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from tests.apiserver import access
 from tests.apiserver.access import asking
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, deployment, namespace, pod, service
+from tests.support.apiserver.objects import claim, seen, with_limits
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
-
-
-async def seen(served: Served, service: str, count: int) -> None:
-    """Wait until the cache of a kind, which admission reads, has `count` objects."""
-    cache = served.apiserver.registries[service].cache
-    await eventually(lambda: len(cache) >= count)
 
 
 async def with_quota(served: Served, api: Api, **hard: str) -> None:
@@ -109,11 +103,6 @@ async def test_a_scoped_quota_counts_only_matching_pods(served: Served, api: Api
 # --- limits ---------------------------------------------------------------------------------------------------------
 
 
-async def with_limits(served: Served, api: Api, type: str = "Container", **parts: dict[str, str]) -> None:
-    await api.limitranges.create(access.limit_range(type=type, **parts))
-    await seen(served, "steersman.core.v1.LimitRanges", 1)
-
-
 async def test_a_limit_range_sets_defaults_of_containers(served: Served, api: Api) -> None:
     await with_limits(served, api, default={"cpu": "500m", "memory": "64Mi"}, default_request={"cpu": "100m"})
     made = await api.pods.create(pod())
@@ -141,14 +130,6 @@ async def test_a_limit_range_rejects_pods_outside_its_limits(
     await with_limits(served, api, type, **parts)
     with pytest.raises(errors.Forbidden, match=why):
         await api.pods.create(asking(pod(), requests=requests, limits=limits))
-
-
-def claim(name: str, size: str = "1Gi") -> PersistentVolumeClaim:
-    made = PersistentVolumeClaim()
-    made.metadata.name, made.metadata.namespace = name, "default"
-    made.spec.access_modes.append("ReadWriteOnce")
-    made.spec.resources.requests["storage"] = size
-    return made
 
 
 async def test_claims_are_bounded_and_get_the_default_class(served: Served, api: Api) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncIterator, Callable
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -12,52 +12,19 @@ import yaml
 from steersman import auth_reviews, errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.authentication.v1 import TokenReview
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
-from steersman.server.tls import TLSFiles
 
 from apiserver.audit import policy
 from apiserver.audit.log import RotatedFile
 from apiserver.audit.policy import AuditLevel
 from apiserver.authn.user import User
 from apiserver.authz.attributes import Attributes
-from apiserver.bootstrap import Apiserver
-from apiserver.config import ApiserverSettings, AuditSettings
-from apiserver.storage.memory import MemoryStorage
-from tests.apiserver.conftest import Served
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.apiserver.objects import config_map, namespace, pod
-from tests.apiserver.test_encryption import secret
+from tests.support.apiserver.audit import RULES
+from tests.support.apiserver.audit import audited as audited
+from tests.support.apiserver.encryption import secret
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
-
-RULES: list[dict[str, Any]] = [
-    {"level": "None", "users": ["system:apiserver"]},
-    {"level": "None", "resources": [{"group": "", "resources": ["pods/status"]}]},
-    {"level": "Metadata", "resources": [{"group": "", "resources": ["secrets"]}]},
-    {"level": "RequestResponse", "namespaces": ["default"], "verbs": ["create", "update"], "omitManagedFields": True},
-    {"level": "Request", "userGroups": ["people"], "omitStages": ["ResponseStarted"]},
-    {"level": "Metadata"},
-]
-
-
-@pytest.fixture
-async def audited(identities: tuple[Path, Authority], tmp_path: Path) -> AsyncIterator[tuple[Served, Path]]:
-    folder, authority = identities
-    rules, log = tmp_path / "policy.yaml", tmp_path / "log" / "audit.log"
-    rules.write_text(yaml.safe_dump({"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": RULES}))
-    tls = TLSFiles(folder / "apiserver.pem", folder / "apiserver.pem", folder / "ca.crt")
-    settings = ApiserverSettings(addresses=["localhost:0"], tls=tls, audit=AuditSettings(rules, log))
-    storage = MemoryStorage()
-    apiserver = Apiserver(settings, storage, node_channel=node_channels(tls))
-    await apiserver.start()
-    await apiserver.ready()
-    served = Served(apiserver, storage, folder, authority)
-    try:
-        yield served, log
-    finally:
-        for api in served.opened:
-            await api.close()
-        await apiserver.stop(grace_s=0)
 
 
 async def written(log: Path, wanted: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:

@@ -25,8 +25,8 @@ from apiserver.watchcache import progress
 from apiserver.watchcache.cache import WatchCache
 from apiserver.watchcache.freshness import RevisionReader
 from apiserver.watchcache.watcher import CacheEntry, WatchSelector
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 MAPS = "steersman.core.v1.ConfigMaps"

@@ -12,10 +12,10 @@ from steersman import config, kinds
 from steersman.client import Api
 from steersman.config import Context
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
-from tests.apiserver.test_webhooks import configuration, enforce
 from tests.sdk.manifests import FOLDER
+from tests.support.apiserver.server import Served
+from tests.support.apiserver.webhooks import configuration, enforce
 
 # The apiserver replaces its requester. It has tests of its own.
 SKIPPED = {"CertificateSigningRequest"}

@@ -3,34 +3,25 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 from steersman import errors
-from steersman.client import Api
-from steersman.core.v1 import Secret
-from steersman.node_channels import node_channels
 from steersman.pki import Authority
-from steersman.server.tls import TLSFiles
 
 from apiserver import errors as domain
-from apiserver.bootstrap import Apiserver
-from apiserver.config import ApiserverSettings
 from apiserver.storage import encryption_config
 from apiserver.storage.encryption import EncryptedStorage, Keyring
 from apiserver.storage.etcd import EtcdStorage, open_channels
 from apiserver.storage.memory import MemoryStorage
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
 from tests.store.process import StoreProcess
+from tests.support.apiserver.encryption import WORD, secret, serving
 from tests.support.eventually import eventually
 
 PLACE = "/registry/secrets/default/s"
-WORD = b"swordfish-in-the-store"
 
 
 def configuration(path: Path, *keys: str, identity: bool = True, resources: tuple[str, ...] = ("secrets",)) -> Path:
@@ -41,29 +32,6 @@ def configuration(path: Path, *keys: str, identity: bool = True, resources: tupl
     entry = {"resources": list(resources), "providers": providers}
     path.write_text(yaml.safe_dump({"kind": "EncryptionConfiguration", "resources": [entry]}))
     return path
-
-
-def secret(name: str = "s") -> Secret:
-    made = Secret(data={"password": WORD})
-    made.metadata.name, made.metadata.namespace = name, "default"
-    return made
-
-
-@asynccontextmanager
-async def serving(storage: Any, folder: Path, authority: Authority, config: Path | None) -> AsyncIterator[Api]:
-    """Run an apiserver on a storage, and return the administrator's client."""
-    tls = TLSFiles(folder / "apiserver.pem", folder / "apiserver.pem", folder / "ca.crt")
-    settings = ApiserverSettings(addresses=["localhost:0"], tls=tls, encryption=config)
-    apiserver = Apiserver(settings, storage, node_channel=node_channels(tls))
-    await apiserver.start()
-    await apiserver.ready()
-    served = Served(apiserver, storage, folder, authority)
-    try:
-        yield served.as_user("admin", "system:masters")
-    finally:
-        for api in served.opened:
-            await api.close()
-        await apiserver.stop(grace_s=0)
 
 
 async def test_a_dump_of_a_real_store_shows_no_secret(identities: tuple[Path, Authority], tmp_path: Path) -> None:

@@ -7,39 +7,12 @@ import asyncio
 import pytest
 from steersman import errors
 from steersman.client import Api
-from steersman.core.v1 import Pod
-from steersman.meta.v1 import IntOrString
 from steersman.policy.v1 import PodDisruptionBudget
 
 from apiserver import eviction_budget
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-
-
-async def running(api: Api, name: str, *, ready: bool = True, app: str = "web") -> Pod:
-    made = await api.pods.create(pod(name, node="n1", app=app))
-    made.status.phase = "Running"
-    made.status.conditions.add(type="Ready", status="True" if ready else "False")
-    return await api.pods.update_status(made)
-
-
-async def budget(api: Api, name: str = "b", *, allowed: int, app: str = "web", policy: str = "") -> PodDisruptionBudget:
-    made = PodDisruptionBudget()
-    made.metadata.name, made.metadata.namespace = name, "default"
-    made.spec.selector.match_labels["app"] = app
-    made.spec.max_unavailable.CopyFrom(IntOrString(int_val=1))
-    if policy:
-        made.spec.unhealthy_pod_eviction_policy = policy
-    made = await api.poddisruptionbudgets.create(made)
-    return await observed(api, made, allowed)
-
-
-async def observed(api: Api, made: PodDisruptionBudget, allowed: int, *, healthy: int = 2) -> PodDisruptionBudget:
-    """Write the status as the disruption controller does."""
-    made.status.observed_generation = made.metadata.generation
-    made.status.disruptions_allowed = allowed
-    made.status.current_healthy, made.status.desired_healthy, made.status.expected_pods = healthy, 2, 3
-    return await api.poddisruptionbudgets.update_status(made)
+from tests.support.apiserver.objects import budget, observed, running
+from tests.support.apiserver.server import Served
 
 
 async def is_terminating(api: Api, name: str) -> bool:

@@ -24,10 +24,10 @@ from apiserver.config import ApiserverSettings
 from apiserver.flowcontrol import EXEMPT, FlowController, FlowControlMetrics, classify
 from apiserver.storage.memory import MemoryStorage
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
-from tests.apiserver.test_access import lease
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.objects import lease
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 LIST_PODS = Attributes("list", "pods")

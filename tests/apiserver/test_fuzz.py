@@ -20,9 +20,9 @@ from steersman import kinds
 from steersman.client import Api
 from steersman.manifests import codec
 
-from tests.apiserver.conftest import Served
-from tests.apiserver.kinds.test_fuzz import scramble
 from tests.sdk import manifests
+from tests.support.apiserver.fuzz import scramble
+from tests.support.apiserver.server import Served
 
 # Statuses that mean a bug in the server.
 BROKEN = {grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.UNIMPLEMENTED}

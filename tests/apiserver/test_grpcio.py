@@ -9,7 +9,7 @@ from steersman.client import Api
 from steersman.config import Context
 from steersman.core.v1 import ServiceAccount
 
-from tests.apiserver.conftest import Served
+from tests.support.apiserver.server import Served
 
 
 @pytest.fixture(autouse=True)

@@ -19,8 +19,8 @@ from steersman.testing import run_virtual
 
 from apiserver.apiserver_lease import PAUSE_S, ApiserverLease
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 from tests.support.relay import Relay
 

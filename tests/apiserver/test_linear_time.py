@@ -22,8 +22,8 @@ from apiserver.authn.user import MASTERS, User
 from apiserver.patch import patches
 from apiserver.registry.registry import Registry
 from apiserver.rpc.resources import yield_to_others
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
+from tests.support.apiserver.server import Served
 
 FEW, TIMES = 300, 4
 # Linear work has the ratio 4, quadratic 16. Shorter times than this are too inaccurate.

@@ -8,44 +8,13 @@ import pytest
 from steersman import errors
 from steersman.client import Api
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import deployment, pod
-from tests.apiserver.test_policies import decoded
+from tests.support.apiserver.mutating_policies import BINDING, ON_DEPLOYMENTS, SIDECAR
+from tests.support.apiserver.policies import decoded
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 PACKAGE = "steersman.admissionregistration.v1"
-
-SIDECAR = """
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingAdmissionPolicy
-metadata: {name: sidecar}
-spec:
-  matchConstraints:
-    resourceRules:
-    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}
-  matchConditions:
-  - name: does-not-already-have-sidecar
-    expression: "!object.spec.initContainers.exists(ic, ic.name == 'mesh-proxy')"
-  mutations:
-  - patchType: ApplyConfiguration
-    applyConfiguration:
-      expression: >
-        Object{
-          spec: Object.spec{
-            initContainers: [
-              Object.spec.initContainers{name: "mesh-proxy", image: "mesh/proxy:v1", args: ["proxy", "sidecar"],
-                restartPolicy: "Always"}
-            ]
-          }
-        }
-"""
-BINDING = """
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingAdmissionPolicyBinding
-metadata: {name: b}
-spec: {policyName: sidecar}
-"""
-ON_DEPLOYMENTS = [{"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["*"], "resources": ["deployments"]}]
 
 
 def patch(*operations: str) -> dict[str, Any]:

@@ -16,26 +16,9 @@ from steersman.pki import Authority
 
 from controllers.pod_certificates import plan
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
-from tests.apiserver.objects import pod
-from tests.apiserver.test_rbac import becomes_allowed
 from tests.sdk import manifests
-
-GROUP = "certificates.k8s.io"
-
-
-async def requested(api: Api, node: str) -> PodCertificateRequest:
-    """Create a pod with its account on a node; return the request that the node may make for it."""
-    account = await api.serviceaccounts.create(access.service_account("web"))
-    owner = Node()
-    owner.metadata.name = node
-    made = pod("web-0", node=node)
-    made.spec.service_account_name = "web"
-    running = await api.pods.create(made)
-    request: Any = codec.decode_object(manifests.of(f"{GROUP}/v1", "PodCertificateRequest"))
-    request.spec.node_name, request.spec.node_uid = node, (await api.nodes.create(owner)).metadata.uid
-    request.spec.pod_uid, request.spec.service_account_uid = running.metadata.uid, account.metadata.uid
-    return request  # type: ignore[no-any-return]
+from tests.support.apiserver.credentials import GROUP, becomes_allowed, requested
+from tests.support.apiserver.server import Served
 
 
 async def test_a_node_requests_certificates_only_for_its_pods(served: Served, api: Api) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator
 
 import pytest
 from steersman import errors
@@ -13,26 +13,13 @@ from steersman.core.v1 import (
     PodAttachRequest,
     PodAttachStart,
     PodBindManyRequest,
-    PodBindManyResponse,
     PodBindRequest,
 )
 
 from apiserver.rpc.pods.bindings import CONCURRENT_MAX
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-
-
-async def requests(pairs: Iterable[tuple[int, PodBindRequest]]) -> AsyncIterator[PodBindManyRequest]:
-    for number, bind in pairs:
-        yield PodBindManyRequest(id=number, bind=bind)
-
-
-def binding(name: str, node: str = "n1", uid: str = "") -> PodBindRequest:
-    return PodBindRequest(namespace="default", name=name, node_name=node, uid=uid)
-
-
-async def bound(api: Api, pairs: list[tuple[int, PodBindRequest]]) -> list[PodBindManyResponse]:
-    return [response async for response in api.pods.rpc.bind_many(requests(pairs))]
+from tests.support.apiserver.objects import binding, bound
+from tests.support.apiserver.server import Served
 
 
 async def test_many_pods_are_bound_in_one_call(api: Api) -> None:

@@ -15,36 +15,13 @@ from steersman.manifests import codec
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.validating_policy import ValidatingPolicy
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.custom_resources import definitions
 from tests.apiserver.objects import config_map, deployment, namespace, pod
+from tests.support.apiserver.policies import BINDING, REPLICAS, decoded
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 PACKAGE = "steersman.admissionregistration.v1"
-
-REPLICAS = """
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: demo.example.com}
-spec:
-  matchConstraints:
-    resourceRules:
-    - {apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments]}
-  validations:
-  - expression: object.spec.replicas <= 5
-"""
-BINDING = """
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: demo-binding}
-spec: {policyName: demo.example.com, validationActions: [Deny]}
-"""
-
-
-def decoded(text: str, **spec: Any) -> Any:
-    data = yaml.safe_load(text)
-    data["spec"].update(spec)
-    return codec.decode_object(data)
 
 
 async def enforce(served: Served, api: Api, policy: Any, binding: Any | None = None) -> None:

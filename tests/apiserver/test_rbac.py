@@ -10,7 +10,6 @@ from steersman import auth_reviews, errors
 from steersman.authentication.v1 import SelfSubjectReview
 from steersman.authorization.v1 import (
     LocalSubjectAccessReview,
-    SelfSubjectAccessReview,
     SelfSubjectRulesReview,
     SubjectAccessReview,
 )
@@ -18,24 +17,10 @@ from steersman.client import Api
 
 from apiserver.startup import rbac_policy
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, namespace, pod
+from tests.support.apiserver.credentials import allowed, becomes_allowed
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
-
-
-async def allowed(api: Api, verb: str, resource: str, *, namespace: str = "default", name: str = "") -> bool:
-    """Return whether the caller may make a request, by a SelfSubjectAccessReview."""
-    review = SelfSubjectAccessReview()
-    plural, _, part = resource.partition("/")
-    kind, _, group = plural.partition(".")
-    asked = review.spec.resource_attributes
-    asked.verb, asked.resource, asked.group, asked.subresource = verb, kind, group, part
-    asked.namespace, asked.name = namespace, name
-    return (await auth_reviews.ask(api, review)).status.allowed
-
-
-async def becomes_allowed(api: Api, verb: str, resource: str, **more: str) -> None:
-    await eventually(lambda: allowed(api, verb, resource, **more))
 
 
 async def test_a_role_grants_its_rules_in_the_namespace_of_its_binding(served: Served, api: Api) -> None:

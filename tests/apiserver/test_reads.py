@@ -11,8 +11,8 @@ from steersman import errors
 from steersman.client import ADDED, BOOKMARK, DELETED, MODIFIED, Api
 from steersman.meta.v1 import ListRequest
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, pod
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 

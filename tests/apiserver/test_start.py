@@ -14,7 +14,7 @@ from steersman.server.tls import TLSFiles
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.memory import MemoryStorage
-from tests.apiserver.conftest import Served
+from tests.support.apiserver.server import Served
 
 
 async def test_requests_wait_until_the_roles_exist(identities: tuple[Path, Authority]) -> None:

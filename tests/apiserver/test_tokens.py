@@ -14,12 +14,13 @@ from cryptography.hazmat.primitives import serialization
 from steersman import auth_reviews, errors
 from steersman.authentication.v1 import SelfSubjectReview, TokenReview
 from steersman.client import Api
-from steersman.core.v1 import Pod, Secret
+from steersman.core.v1 import Pod
 from steersman.pki import key_pem, new_key
 
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, namespace, pod
+from tests.support.apiserver.credentials import bootstrap_token
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -279,15 +280,6 @@ async def test_a_node_can_create_tokens_for_its_own_pods_only(served: Served, ap
 
 
 # --- bootstrap ------------------------------------------------------------------------------------------------------
-
-
-def bootstrap_token(**data: str) -> Secret:
-    made = Secret(type="bootstrap.kubernetes.io/token")
-    made.metadata.name, made.metadata.namespace = "bootstrap-token-abcdef", "kube-system"
-    values = {"token-id": "abcdef", "token-secret": "0123456789abcdef", "usage-bootstrap-authentication": "true"}
-    for key, value in (values | {key.replace("_", "-"): value for key, value in data.items()}).items():
-        made.data[key] = value.encode()
-    return made
 
 
 async def test_a_machine_joins_with_a_bootstrap_token(served: Served, api: Api) -> None:

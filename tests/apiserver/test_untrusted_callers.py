@@ -13,8 +13,8 @@ from steersman.core.v1 import Node, Taint
 from steersman.meta.v1 import JSON_PATCH
 
 from apiserver import errors as domain
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, deployment, pod, service
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 

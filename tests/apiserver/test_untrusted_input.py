@@ -22,11 +22,11 @@ from steersman.pki import Authority
 from apiserver import errors as domain
 from apiserver.storage.etcd import EtcdStorage, open_channels
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, deployment, namespace, pod
-from tests.apiserver.test_encryption import secret, serving
-from tests.apiserver.test_rbac import becomes_allowed
 from tests.store.process import StoreProcess
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.encryption import secret, serving
+from tests.support.apiserver.server import Served
 
 # Long enough that quadratic work would not finish.
 LONG = 300_000

@@ -20,9 +20,9 @@ from steersman.pki import write_identity
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.tls import TLSFiles
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, namespace, service
-from tests.apiserver.test_webhooks import configuration, enforce
+from tests.support.apiserver.server import Served
+from tests.support.apiserver.webhooks import configuration, enforce
 from tests.support.eventually import eventually
 from tests.support.webhook_server import denied, webhook_server
 

@@ -7,8 +7,8 @@ from steersman import errors
 from steersman.client import Api
 from steersman.meta.v1 import IGNORE, JSON_PATCH, MERGE_PATCH, STRICT, WARN
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, deployment, namespace, pod, service
+from tests.support.apiserver.server import Served
 
 
 async def test_create_sets_system_fields(api: Api) -> None:

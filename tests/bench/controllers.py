@@ -20,7 +20,7 @@ from tests.bench.processes import cpu_s
 from tests.bench.scheduler_end_to_end import all_of
 from tests.e2e.cluster import EXAMPLE, World, cut_power, is_ready, world
 from tests.scheduler.control_plane import ControlPlane
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 from tests.support.eventually import eventually, eventually_sync
 
 IDLE, LARGE, MANY, EACH, SERVICES = 500, 1000, 500, 10, 200

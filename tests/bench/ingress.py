@@ -18,9 +18,9 @@ from steersman.clock import RealClock
 from addons.ingress.engine import Engine
 from addons.ingress.nginx_config import EngineSettings
 from addons.ingress.routing_table import compile_table
-from tests.addons.ingress.test_routing_table import ingress
 from tests.bench.figures import Figure
 from tests.store.process import free_port
+from tests.support.ingress.objects import ingress
 
 TURNS, TURN_S, CONNECTIONS, INGRESSES = 15, 1, 32, 1000
 _PLAIN = """

@@ -19,8 +19,8 @@ from steersman.core.v1 import Pod
 
 from tests.bench.figures import Figure
 from tests.netproxy import namespaces
-from tests.netproxy.conftest import NFTABLES, RunningProxier
 from tests.netproxy.objects import node, service
+from tests.support.netproxy.proxier import NFTABLES, RunningProxier
 
 CHANGES = 20
 SETTLED_S = 0.4

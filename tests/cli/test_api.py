@@ -16,7 +16,7 @@ from steer.rpc.credentials import write_credentials
 from steer.rpc.shell import command_line
 from steersman.config import Context
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 TWO_MAPS = """\
 apiVersion: v1

@@ -11,7 +11,7 @@ import pytest
 from steer.packages.release import DEPLOYED, Release, to_secret
 
 from tests.apiserver.objects import config_map, pod
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def offered(cluster: Cluster, *words: str, config: str = "") -> list[str]:

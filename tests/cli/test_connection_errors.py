@@ -24,7 +24,8 @@ from steersman.server.grpc_server import GrpcServer
 from steersman.server.tls import TLSFiles
 
 from tests.apiserver.objects import config_map
-from tests.cli.conftest import Cluster, Done
+from tests.support.cli.cluster import Cluster
+from tests.support.steer_command import Done
 
 NOW = datetime.now(UTC)
 

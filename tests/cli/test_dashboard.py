@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 import urllib.request
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def test_the_printed_address_opens_the_pages_until_ctrl_c(cluster: Cluster) -> None:

@@ -15,8 +15,8 @@ from steersman.core.v1 import Event, Node, ResourceQuota
 from steersman.manifests import codec
 
 from tests.apiserver.objects import config_map, deployment, pod, service
-from tests.cli.conftest import Cluster
 from tests.sdk import manifests
+from tests.support.cli.cluster import Cluster
 
 NOW = datetime(2026, 5, 1, 12, tzinfo=UTC)
 

@@ -6,7 +6,7 @@ import pytest
 from steer.output import schema
 from steersman import kinds
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def test_a_kind(cluster: Cluster) -> None:

@@ -10,7 +10,6 @@ import re
 import select
 import subprocess
 import sys
-import threading
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -22,7 +21,8 @@ from steersman.client import DELETED, MODIFIED
 from steersman.core.v1 import Pod
 
 from tests.apiserver.objects import config_map, deployment, pod
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
+from tests.support.cli.reader import Reader
 
 
 @pytest.fixture
@@ -173,21 +173,6 @@ def test_paging_does_not_change_the_result(cluster: Cluster, three: str) -> None
 def test_a_name_cannot_be_combined_with_a_selector(cluster: Cluster) -> None:
     for flag in (["-A"], ["-l", "a=b"], ["--field-selector", "a=b"]):
         assert cluster.run("get", "pod/x", *flag).code == 2
-
-
-class Reader:
-    """Read lines of a process, waiting for each."""
-
-    def __init__(self, process: subprocess.Popen[str]) -> None:
-        self._lines: queue.Queue[str] = queue.Queue()
-        threading.Thread(target=self._read, args=(process.stdout,), daemon=True).start()
-
-    def _read(self, out: Any) -> None:
-        for line in out:
-            self._lines.put(line)
-
-    def line(self, timeout_s: float = 20) -> str:
-        return self._lines.get(timeout=timeout_s)
 
 
 def test_watch_line_by_line(cluster: Cluster, namespace: str) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from steer.output.go_template import GoTemplateError, parse, render
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 PODS = {
     "items": [

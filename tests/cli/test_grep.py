@@ -18,8 +18,8 @@ from steersman.pki import write_identity
 from steersman.rbac.v1 import Role, RoleBinding
 from steersman.server.tls import TLSFiles
 
-from tests.cli.conftest import Cluster
 from tests.docs.programs import REPOSITORY
+from tests.support.cli.cluster import Cluster
 from tests.support.eventually import eventually_sync
 from tests.support.node_logs import NodeLogs
 from tests.support.terminal import run_on_terminal

@@ -12,7 +12,7 @@ import click
 import pytest
 from steer.main import COMMANDS, OTHERS
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def every() -> Iterator[tuple[str, click.Command]]:

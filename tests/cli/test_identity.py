@@ -13,7 +13,7 @@ from steersman import config
 from steersman.core.v1 import Event, Node
 
 from tests.apiserver.objects import config_map
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def test_can_i(cluster: Cluster, namespace: str) -> None:
@@ -173,7 +173,7 @@ def test_events(cluster: Cluster, namespace: str) -> None:
 
 
 def test_events_are_watched(cluster: Cluster, namespace: str) -> None:
-    from tests.cli.test_get import Reader
+    from tests.support.cli.reader import Reader
 
     cluster.create(happened(namespace, "first"))
     process = cluster.start_process("events", "-n", namespace, "-w")

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.apiserver.objects import config_map
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 SIGINT, INTERRUPTED = 2, 130
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from steersman.client import Api
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 from tests.support.eventually import eventually
 
 ESTABLISHED, KEEPALIVE = "01", "02"

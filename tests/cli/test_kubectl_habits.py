@@ -12,7 +12,7 @@ import pytest
 from steersman.core.v1 import Node, Pod
 
 from tests.apiserver.access import certificate_request
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 GOOD = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: good}\ndata: {a: '1'}\n"
 

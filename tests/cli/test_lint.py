@@ -16,8 +16,8 @@ from steersman.manifests import codec
 from steersman.rules.validation import meta
 
 from apiserver import strategies
-from tests.cli.conftest import Cluster
 from tests.sdk import manifests
+from tests.support.cli.cluster import Cluster
 
 EXAMPLES = manifests.FOLDER.parents[2] / "examples"
 STRATEGIES = dict(strategies.discover())

@@ -12,10 +12,10 @@ import pytest
 from steer.args.command_words import split_command
 from steer.interrupts import INTERRUPTED
 
-from tests.cli.conftest import Cluster, _interruptible
-from tests.cli.test_streams import containers as containers
-from tests.cli.test_streams import shop as shop
 from tests.support import simulated_platform
+from tests.support.cli.cluster import Cluster, _interruptible
+from tests.support.cli.containers import containers as containers
+from tests.support.cli.containers import shop as shop
 
 IMPORT_EVERYTHING = """
 import importlib, pkgutil

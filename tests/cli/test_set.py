@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 @pytest.fixture

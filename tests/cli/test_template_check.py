@@ -7,7 +7,7 @@ from steer.output import jsonpath, template_check
 from steersman import kinds
 
 from tests.apiserver.objects import pod
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 PODS = kinds.by_name("pods")
 

@@ -12,7 +12,7 @@ from steersman.client import Api
 from steersman.manifests import codec
 
 from tests.apiserver.objects import config_map, pod
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def made(kind: str, **data: Any) -> Any:

@@ -12,7 +12,7 @@ from steersman.client import Api
 from steersman.core.v1 import Pod, Service
 
 from tests.apiserver.objects import deployment, pod, service
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def owned(obj: Any, owner: Any, kind: str) -> Any:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def test_an_unknown_kind(cluster: Cluster) -> None:

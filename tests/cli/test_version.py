@@ -7,7 +7,7 @@ import sys
 
 import steersman
 
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 
 def test_versions(cluster: Cluster) -> None:

@@ -17,7 +17,8 @@ from steersman.client import Api
 from steersman.core.v1 import Pod
 
 from tests.apiserver.objects import config_map, pod
-from tests.cli.conftest import Cluster, Done
+from tests.support.cli.cluster import Cluster
+from tests.support.steer_command import Done
 
 
 def running(name: str = "p", namespace: str = "default") -> Pod:

@@ -18,7 +18,7 @@ from steersman import kinds
 from steersman.manifests import codec
 
 from tests.apiserver.objects import deployment, pod, service
-from tests.cli.conftest import Cluster
+from tests.support.cli.cluster import Cluster
 
 NOW = datetime(2026, 5, 1, 12, 0, tzinfo=UTC)
 

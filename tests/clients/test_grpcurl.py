@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from tests.clients.conftest import BUILD, PROTO, Served, declared_services, run
+from tests.support.clients import BUILD, PROTO, Served, declared_services, run
 
 GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4"
 CACHE = BUILD / GRPCURL.rpartition("/")[2]

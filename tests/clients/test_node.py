@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from tests.clients.conftest import BUILD, PROTO, Served, declared_services, run
+from tests.support.clients import BUILD, PROTO, Served, declared_services, run
 
 SOURCE = Path(__file__).parent / "node"
 

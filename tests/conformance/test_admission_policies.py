@@ -9,10 +9,10 @@ import pytest
 from steersman import errors
 from steersman.testing import ControlPlane
 
-from tests.apiserver import test_mutating_policies as mutating
 from tests.apiserver.objects import deployment
-from tests.apiserver.test_policies import BINDING, REPLICAS, decoded
 from tests.conformance.behaviour import behaviour
+from tests.support.apiserver import mutating_policies as mutating
+from tests.support.apiserver.policies import BINDING, REPLICAS, decoded
 
 
 async def enforce(plane: ControlPlane, policy: Any) -> None:

@@ -7,7 +7,7 @@ import asyncio
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.controllers.cron_job.test_cron_jobs import cron_job
+from tests.support.controllers.cron_jobs import cron_job
 
 
 async def names_of_active(plane: ControlPlane) -> list[str]:

@@ -19,8 +19,8 @@ from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
-from tests.apiserver.custom_resources.test_conversion import converted, two_versions
 from tests.conformance.behaviour import behaviour
+from tests.support.apiserver.conversion import converted, two_versions
 from tests.support.webhook_server import webhook_server
 
 NAME = "crontabs.stable.example.com"

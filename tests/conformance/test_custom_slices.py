@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_served_pods import ASK
 from tests.e2e.cluster import World
+from tests.support.conformance import ASK
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long]

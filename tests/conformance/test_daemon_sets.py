@@ -11,7 +11,7 @@ from steersman.testing import ControlPlane
 from controllers.daemon_set.placement import node_of
 from tests.conformance.behaviour import behaviour
 from tests.conformance.workloads import active_pods, check_collection, check_status, set_image
-from tests.controllers.test_daemon_set import daemon_set, images, is_rolled_out
+from tests.support.controllers.daemon_sets import daemon_set, images, is_rolled_out
 
 
 @behaviour("manage the lifecycle of a ControllerRevision")

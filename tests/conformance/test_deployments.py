@@ -12,7 +12,7 @@ from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
 from tests.conformance.workloads import active_pods, check_scale, check_status, expect_missing, image_of, set_image
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 
 AVAILABLE = until.condition("Available")
 

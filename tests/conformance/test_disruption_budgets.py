@@ -11,8 +11,8 @@ from steersman.policy.v1 import PodDisruptionBudget
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_replicated_pods import replica_set
 from tests.conformance.workloads import check_collection
+from tests.support.conformance import replica_set
 
 
 def budget(name: str = "b", least: int = 3) -> PodDisruptionBudget:

@@ -10,7 +10,7 @@ from steersman.discovery.v1 import EndpointSlice
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_namespaces import pod
+from tests.support.conformance import pod
 
 SELECTOR = "kubernetes.io/service-name=s"
 

@@ -6,20 +6,13 @@ import asyncio
 
 from steersman import until
 from steersman.client import Api
-from steersman.core.v1 import Pod, ReplicationController
+from steersman.core.v1 import Pod
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.sdk.test_testing import deployment
-
-
-def replication_controller(name: str = "rc", replicas: int = 3) -> ReplicationController:
-    made = ReplicationController(metadata={"name": name, "namespace": "default"})
-    made.spec.replicas = replicas
-    made.spec.template.metadata.labels["app"] = name
-    made.spec.template.spec.containers.add(name="main", image="web:1")
-    return made
+from tests.support.conformance import replication_controller
+from tests.support.deployments import deployment
 
 
 async def start_pods(api: Api) -> None:

@@ -10,6 +10,7 @@ from steersman.core.v1 import ConfigMap, Namespace, Pod, Service
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.support.conformance import pod
 
 FINALIZER = "example.com/hold"
 
@@ -17,12 +18,6 @@ FINALIZER = "example.com/hold"
 async def create(api: Api, name: str = "doomed") -> Namespace:
     made = await api.namespaces.create(Namespace(metadata={"name": name}))
     await api.serviceaccounts.wait("default", lambda found: found is not None, namespace=name, timeout_s=60)
-    return made
-
-
-def pod(name: str = "p", namespace: str = "doomed") -> Pod:
-    made = Pod(metadata={"name": name, "namespace": namespace})
-    made.spec.containers.add(name="main", image="web:1")
     return made
 
 

@@ -10,7 +10,6 @@ from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_garbage_collector import replication_controller
 from tests.conformance.workloads import (
     active_pods,
     check_adoption,
@@ -21,17 +20,9 @@ from tests.conformance.workloads import (
     image_of,
     set_image,
 )
+from tests.support.conformance import replica_set, replication_controller
 
 CONDITION = {"type": "StatusUpdate", "status": "True", "reason": "E2E"}
-
-
-def replica_set(name: str = "rs", replicas: int = 1) -> ReplicaSet:
-    made = ReplicaSet(metadata={"name": name, "namespace": "default"})
-    made.spec.replicas = replicas
-    made.spec.selector.match_labels["app"] = name
-    made.spec.template.metadata.labels["app"] = name
-    made.spec.template.spec.containers.add(name="main", image="web:1")
-    return made
 
 
 @behaviour("Replace and Patch tests")

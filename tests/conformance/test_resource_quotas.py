@@ -13,9 +13,7 @@ from steersman.core.v1 import ConfigMap, Pod, ResourceQuota, Secret, Service
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_garbage_collector import replication_controller
-from tests.conformance.test_namespaces import pod
-from tests.conformance.test_replicated_pods import replica_set
+from tests.support.conformance import pod, replica_set, replication_controller
 
 NAME = "q"
 

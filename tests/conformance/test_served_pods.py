@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import sys
-
 import pytest
 
 from tests.conformance.behaviour import behaviour
 from tests.e2e.cluster import World
+from tests.support.conformance import ASK
 from tests.support.eventually import eventually_sync
-
-ASK = (sys.executable, "-c", "import sys,urllib.request as r; print(r.urlopen(sys.argv[1], timeout=5).read().decode())")
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long]
 

@@ -13,7 +13,7 @@ from steersman.core.v1 import ConfigMap, Namespace, ServiceAccount
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_namespaces import pod
+from tests.support.conformance import pod
 
 ROOT_CA = "kube-root-ca.crt"
 

@@ -14,9 +14,9 @@ import pytest
 
 from host.machine import Machine
 from tests.conformance.behaviour import behaviour
-from tests.conformance.test_served_pods import ASK
 from tests.e2e.cluster import World, processes_of_pod
 from tests.netproxy.namespaces import CLIENT, SERVER
+from tests.support.conformance import ASK
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long]

@@ -12,7 +12,7 @@ from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
 from tests.netproxy.objects import service
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 
 SERVICE_LABEL = "kubernetes.io/service-name"
 

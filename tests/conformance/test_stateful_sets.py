@@ -11,7 +11,7 @@ from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
 from tests.conformance.workloads import active_pods, check_collection, check_scale, check_status, set_image
-from tests.controllers.test_stateful_set import PARALLEL, images, is_rolled_out, rolling, stateful_set
+from tests.support.controllers.stateful_sets import PARALLEL, images, is_rolled_out, rolling, stateful_set
 
 
 async def set_ready(api: Api, name: str, *, ready: bool) -> None:

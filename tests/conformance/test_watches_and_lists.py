@@ -12,8 +12,8 @@ from steersman.meta.v1 import ListRequest
 from steersman.resource import WatchEvent
 from steersman.testing import ControlPlane
 
-from tests.apiserver.conftest import Served, identities, served
 from tests.conformance.behaviour import behaviour
+from tests.support.apiserver.server import Served, identities, served
 
 __all__ = ["identities", "served"]
 

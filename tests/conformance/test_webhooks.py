@@ -18,8 +18,8 @@ from steersman.testing import ControlPlane
 
 from tests.apiserver.custom_resources import definitions
 from tests.apiserver.objects import config_map, namespace, pod
-from tests.apiserver.test_webhooks import ADD_A, configuration
 from tests.conformance.behaviour import behaviour
+from tests.support.apiserver.webhooks import ADD_A, configuration
 from tests.support.webhook_server import WebhookServer, denied, patched, webhook_server
 
 VALIDATING, MUTATING = "Validating", "Mutating"

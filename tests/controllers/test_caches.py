@@ -14,7 +14,7 @@ from steersman.testing import run_virtual
 from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.node.controller import NodeSettings as NodeSettings
 from controllers.node.ipam import PodNetwork
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 
 
 def test_after_busy_minutes_the_caches_are_what_the_apiserver_has() -> None:

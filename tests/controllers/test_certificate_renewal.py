@@ -31,7 +31,7 @@ from controllers.certificates.controller import CertificateController, Certifica
 from controllers.certificates.renewer import CertificateRenewer
 from lab import certificates
 from lab.layout import Lab
-from tests.apiserver.conftest import Served
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 YEARS = timedelta(days=3653)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -10,38 +9,17 @@ import pytest
 from cryptography import x509
 from steersman import auth_reviews, errors
 from steersman.client import Api
-from steersman.controller.manager import Manager
 from steersman.core.v1 import Node
-from steersman.pki import key_pem
 
-from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.certificates import plan
-from controllers.certificates.controller import CertificateSigner
 from controllers.node.controller import NodeSettings as NodeSettings
-from controllers.node.ipam import PodNetwork
 from tests.apiserver.access import certificate_request, cluster_role
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import namespace
-from tests.apiserver.test_tokens import bootstrap_token
+from tests.support.apiserver.credentials import bootstrap_token
+from tests.support.apiserver.server import Served
+from tests.support.controllers.certificates import signed
+from tests.support.controllers.certificates import trusting as trusting
 from tests.support.eventually import eventually
-
-
-@pytest.fixture
-async def trusting(served: Served) -> AsyncIterator[Api]:
-    """Client of an administrator, with controllers that publish the test's CA and sign with it."""
-    key = served.folder / "ca.key"
-    key.write_bytes(key_pem(served.authority.key))
-    manager = served.as_user("system:kube-controller-manager")
-    manager.wait_for_server = True
-    settings = ControllerSettings(
-        node=NodeSettings([PodNetwork("10.244.0.0/16")]),
-        root_ca=served.ca,
-        signer=CertificateSigner.read(served.ca, key),
-    )
-    manager = Manager(manager, NAME)
-    control(manager, settings)
-    async with manager:
-        yield served.as_user("admin", "system:masters")
 
 
 async def there(call: Any) -> Any:
@@ -90,14 +68,6 @@ async def test_tokens_to_join_with_are_thrown_away_when_they_expire(trusting: Ap
         return await there(lambda: trusting.secrets.get("bootstrap-token-abcdef", namespace="kube-system")) is None
 
     await eventually(gone)
-
-
-async def signed(api: Api, name: str) -> bytes:
-    async def certificate() -> bytes:
-        return (await api.certificatesigningrequests.get(name)).status.certificate
-
-    found: bytes = await eventually(certificate)
-    return found
 
 
 async def test_a_machine_that_joins_gets_a_certificate_of_its_own(served: Served, trusting: Api) -> None:

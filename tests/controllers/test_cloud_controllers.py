@@ -22,8 +22,8 @@ from controllers.cloud.node import MonitorPeriods
 from controllers.cloud.node_plan import SHUT_DOWN, is_initialized
 from controllers.cloud.service_plan import FINALIZER
 from controllers.pod_gc.plan import OUT_OF_SERVICE
-from tests.controllers.test_stateful_set import stateful_set
-from tests.sdk.test_testing import deployment
+from tests.support.controllers.stateful_sets import stateful_set
+from tests.support.deployments import deployment
 from tests.support.killed_process import run_with_kills
 from tests.support.memory_cloud import MemoryCloud, connected
 

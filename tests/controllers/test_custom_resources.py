@@ -11,7 +11,7 @@ from steersman.meta.v1 import OwnerReference
 from steersman.testing import run_virtual
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
-from tests.apiserver.custom_resources.test_conversion import two_versions
+from tests.support.apiserver.conversion import two_versions
 
 
 def owned_by(owner: Any, kind: str, version: str) -> OwnerReference:

@@ -18,23 +18,11 @@ from steersman.testing import ControlPlane, run_virtual
 
 from controllers.daemon_set import plan as planning
 from controllers.daemon_set.controller import DaemonSetController
-from controllers.daemon_set.placement import NodeMatcher, Placement, node_of, pod_for
+from controllers.daemon_set.placement import NodeMatcher, Placement, pod_for
+from tests.support.controllers.daemon_sets import daemon_set, images, is_rolled_out
 from tests.support.killed_process import run_with_kills
 
 NOW = datetime(2026, 1, 31, 12, 0, tzinfo=UTC)
-
-
-def daemon_set(**strategy: Any) -> DaemonSet:
-    made = DaemonSet(metadata={"name": "agent", "namespace": "default"})
-    made.spec.selector.match_labels["app"] = "agent"
-    made.spec.template.metadata.labels["app"] = "agent"
-    made.spec.template.spec.containers.add(name="main", image="agent:1")
-    for name, value in strategy.items():
-        if name == "type":
-            made.spec.update_strategy.type = value
-        else:
-            getattr(made.spec.update_strategy.rolling_update, name).int_val = value
-    return made
 
 
 # --- plan -------------------------------------------------------------------------------------------------------------
@@ -126,21 +114,6 @@ def test_taints_keep_pods_away_or_evict_them() -> None:
 
 def setup(manager: Manager) -> None:
     DaemonSetController(manager)
-
-
-async def images(api: Api, namespace: str = "default") -> dict[str, str]:
-    """Return the images of all running pods by node."""
-    pods = [pod for pod in await api.pods.list(namespace=namespace) if not pod.metadata.HasField("deletion_timestamp")]
-    assert len({node_of(pod) for pod in pods}) == len(pods), "two pods on one node"
-    return {node_of(pod): pod.spec.containers[0].image for pod in pods}
-
-
-def is_rolled_out(found: DaemonSet) -> bool:
-    wanted, status = found.status.desired_number_scheduled, found.status
-    return (
-        status.observed_generation == found.metadata.generation
-        and wanted == status.updated_number_scheduled == status.number_available
-    )
 
 
 async def change_image(api: Api, image: str) -> None:

@@ -9,7 +9,7 @@ from steersman import errors, testing
 from steersman.testing import run_virtual
 
 from tests.apiserver.objects import namespace
-from tests.apiserver.test_webhooks import configuration
+from tests.support.apiserver.webhooks import configuration
 
 
 def test_a_namespace_gets_its_account_after_a_dead_webhook() -> None:

@@ -17,7 +17,7 @@ from steersman.policy.v1 import PodDisruptionBudget
 from steersman.testing import run_virtual
 
 from controllers.disruption import plan
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 
 NOW = datetime(2026, 1, 31, 12, 0, tzinfo=UTC)
 

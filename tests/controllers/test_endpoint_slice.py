@@ -23,8 +23,8 @@ from controllers.endpoint_slice import plan as planning
 from controllers.endpoint_slice.controller import EndpointSliceController
 from controllers.endpoint_slice.distribution import Action, CreateSlice, DeleteSlice, UpdateSlice, distribute
 from controllers.endpoint_slice.hints import Topology, set_hints, topology_of
-from tests.controllers.test_plans import pod
-from tests.sdk.test_testing import deployment
+from tests.support.controllers.pods import pod
+from tests.support.deployments import deployment
 from tests.support.killed_process import run_with_kills
 
 TOPOLOGY = Topology({"n1": "z1"}, {})

@@ -14,7 +14,7 @@ from controllers.endpoint_slice.distribution import DeleteSlice
 from controllers.endpoint_slice_mirroring import plan as mirroring
 from controllers.endpoint_slice_mirroring.controller import EndpointSliceMirroringController
 from controllers.endpoints import plan
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 from tests.support.killed_process import run_with_kills
 
 

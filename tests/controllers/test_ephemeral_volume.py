@@ -8,7 +8,7 @@ from steersman.core.v1 import Pod
 
 from tests.apiserver.objects import pod
 from tests.controllers.persistent_volume.objects import claim
-from tests.controllers.persistent_volume.test_binding import told
+from tests.support.controllers.volumes import told
 from tests.support.eventually import eventually
 
 

@@ -42,7 +42,7 @@ from controllers.horizontal_pod_autoscaler.plan import AutoscalerPlan, Autoscale
 from controllers.horizontal_pod_autoscaler.provider_client import MetricsProviderClient
 from controllers.horizontal_pod_autoscaler.queried_metrics import expression
 from controllers.replica_set.controller import ReplicaSetController
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 from tests.support.killed_process import run_with_kills
 
 NOW = datetime(2026, 1, 31, 12, 0, tzinfo=UTC)

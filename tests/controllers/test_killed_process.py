@@ -12,7 +12,7 @@ from steersman.controller.manager import Manager
 
 from controllers.deployment.controller import DeploymentController
 from controllers.replica_set.controller import ReplicaSetController
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 from tests.support.killed_process import run_with_kills
 
 

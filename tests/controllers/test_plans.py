@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
-from typing import Any
+from datetime import timedelta
 
 import pytest
 from steersman.apps.v1 import ReplicaSet
 from steersman.clock import to_timestamp
 from steersman.core.v1 import Node, Pod, Taint
-from steersman.rules.owners import owned_by
 
 from controllers.garbage_collector import plan as garbage
 from controllers.garbage_collector.plan import Disposition, OwnerState
@@ -19,8 +17,7 @@ from controllers.node.lifecycle import Evictions
 from controllers.node.zones import EvictionRates
 from controllers.ownership.deletion_rank import rank_for_deletion
 from controllers.replica_set import plan as replicas
-
-NOW = datetime(2026, 1, 31, 12, 0, tzinfo=UTC)
+from tests.support.controllers.pods import NOW, pod
 
 
 def replica_set(count: int) -> ReplicaSet:
@@ -29,25 +26,6 @@ def replica_set(count: int) -> ReplicaSet:
     made.spec.replicas = count
     made.spec.selector.match_labels["app"] = "web"
     made.spec.template.metadata.labels["app"] = "web"
-    return made
-
-
-def pod(
-    name: str, *, owner: ReplicaSet | None = None, ready: bool = True, node: str = "n1", age_s: int = 60, **more: Any
-) -> Pod:
-    made = Pod()
-    made.metadata.name, made.metadata.namespace, made.metadata.uid = name, "ns", f"uid-{name}"
-    made.metadata.labels["app"] = more.get("app", "web")
-    made.metadata.creation_timestamp.CopyFrom(to_timestamp(NOW - timedelta(seconds=age_s)))
-    made.spec.node_name = node
-    made.status.phase = more.get("phase", "Running")
-    made.status.pod_ip = more.get("ip", "10.0.0.1")
-    condition = made.status.conditions.add(type="Ready", status="True" if ready else "False")
-    condition.last_transition_time.CopyFrom(to_timestamp(NOW - timedelta(seconds=more.get("ready_s", age_s))))
-    if owner is not None:
-        made.metadata.owner_references.append(owned_by(owner, "ReplicaSet", "apps/v1"))
-    if more.get("going"):
-        made.metadata.deletion_timestamp.CopyFrom(to_timestamp(NOW))
     return made
 
 

@@ -6,23 +6,12 @@ from typing import Any
 
 from cryptography import x509
 from steersman import errors
-from steersman.certificates.v1 import PodCertificateRequest
 from steersman.client import Api
 from steersman.pod_identity import SIGNER, TRUST_BUNDLE
 
-from tests.apiserver.test_pod_certificates import requested
+from tests.support.apiserver.credentials import requested
+from tests.support.controllers.certificates import answered
 from tests.support.eventually import eventually
-
-
-async def answered(api: Api, request: PodCertificateRequest) -> Any:
-    """Create a request; return its answer."""
-    made = await api.podcertificaterequests.create(request)
-
-    async def status() -> Any:
-        found = await api.podcertificaterequests.get(made.metadata.name)
-        return found.status if found.status.conditions else None
-
-    return await eventually(status)
 
 
 async def test_a_pod_gets_the_identity_of_its_account(running: Api) -> None:

@@ -11,7 +11,7 @@ from steersman.core.v1 import Node, Pod, Taint
 from steersman.testing import run_virtual
 
 from controllers.pod_gc import plan
-from tests.sdk.test_testing import deployment
+from tests.support.deployments import deployment
 
 
 def pod(

@@ -19,19 +19,10 @@ from steersman.testing import ControlPlane, run_virtual
 from controllers.stateful_set import plan as planning
 from controllers.stateful_set.controller import StatefulSetController
 from controllers.stateful_set.plan import Revisions
+from tests.support.controllers.stateful_sets import PARALLEL, images, is_rolled_out, rolling, stateful_set
 from tests.support.killed_process import run_with_kills
 
 NOW = datetime(2026, 1, 31, 12, 0, tzinfo=UTC)
-
-
-def stateful_set(replicas: int = 3, **spec: Any) -> StatefulSet:
-    made = StatefulSet(metadata={"name": "db", "namespace": "default"}, spec=spec)
-    made.spec.replicas = replicas
-    made.spec.service_name = "db"
-    made.spec.selector.match_labels["app"] = "db"
-    made.spec.template.metadata.labels["app"] = "db"
-    made.spec.template.spec.containers.add(name="main", image="db:1")
-    return made
 
 
 # --- plan -------------------------------------------------------------------------------------------------------------
@@ -52,13 +43,6 @@ def pods_of(shown: str) -> list[Pod]:
             pod.metadata.deletion_timestamp.seconds = 1
         made.append(pod)
     return made
-
-
-PARALLEL = {"pod_management_policy": "Parallel"}
-
-
-def rolling(**limits: Any) -> dict[str, Any]:
-    return {"update_strategy": {"type": "RollingUpdate", "rolling_update": limits}}
 
 
 @pytest.mark.parametrize(
@@ -127,24 +111,11 @@ def setup(manager: Manager) -> None:
     StatefulSetController(manager)
 
 
-def is_rolled_out(found: StatefulSet) -> bool:
-    status = found.status
-    return (
-        status.observed_generation == found.metadata.generation
-        and found.spec.replicas == status.replicas == status.updated_replicas == status.available_replicas
-        and status.current_revision == status.update_revision
-    )
-
-
 async def change_image(api: Api, image: str) -> None:
     def change(found: StatefulSet) -> None:
         found.spec.template.spec.containers[0].image = image
 
     await api.statefulsets.modify("db", change)
-
-
-async def images(api: Api, namespace: str = "default") -> dict[str, str]:
-    return {pod.metadata.name: pod.spec.containers[0].image for pod in await api.pods.list(namespace=namespace)}
 
 
 def in_virtual_time(scenario: Callable[[ControlPlane], Awaitable[None]]) -> None:

@@ -6,9 +6,9 @@ from steersman import errors
 from steersman.client import Api
 
 from tests.apiserver.objects import pod
-from tests.apiserver.test_admission import claim
 from tests.controllers.persistent_volume.objects import claim as bindable
 from tests.controllers.persistent_volume.objects import volume
+from tests.support.apiserver.objects import claim
 from tests.support.eventually import eventually
 
 

@@ -11,7 +11,7 @@ from steersman import until
 from steersman.core.v1 import Secret
 from websockets.exceptions import ConnectionClosedError, InvalidStatus
 
-from tests.dashboard.conftest import Site
+from tests.support.dashboard.site import Site
 
 WEB = {"resource": "deployments.apps", "namespace": "shop", "name": "web"}
 

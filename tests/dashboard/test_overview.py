@@ -5,7 +5,7 @@ import json
 from steersman import until
 from steersman.core.v1 import Pod
 
-from tests.dashboard.test_summaries import DEFINITIONS, create, summaries
+from tests.support.dashboard.summaries import DEFINITIONS, create, summaries
 
 PORTS = """
 apiVersion: v1

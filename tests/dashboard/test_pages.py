@@ -13,7 +13,7 @@ from steersman.core.v1 import Pod
 from steersman.manifests import files
 from steersman.testing import ControlPlane
 
-from tests.dashboard.conftest import MANIFEST, SECRET, Shared, Site
+from tests.support.dashboard.site import MANIFEST, SECRET, Shared, Site
 
 pytestmark = [pytest.mark.long, pytest.mark.browser]
 

@@ -8,7 +8,7 @@ import pytest
 from steer.dashboard import sessions
 from websockets.exceptions import ConnectionClosedError, InvalidStatus
 
-from tests.dashboard.conftest import Shared
+from tests.support.dashboard.site import Shared
 
 
 async def assert_refused(shared: Shared, cookie: str, key: str) -> None:

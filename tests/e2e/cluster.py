@@ -22,6 +22,7 @@ from host.progress import Progress
 from lab import network, state_file
 from lab.drivers.netns import NetnsDriver
 from lab.layout import ROOT_VARIABLE, Lab
+from tests.support import leftovers
 from tests.support.eventually import eventually_sync
 from tests.support.steer_command import Done, run_steer
 
@@ -196,16 +197,23 @@ def world(nodes: int = 3) -> Iterator[World]:
     """Yield a world without a running cluster, and delete its cluster afterwards."""
     folder = Path(tempfile.mkdtemp(prefix="se", dir="/tmp"))
     made = World(f"t{secrets.token_hex(3)}", folder, nodes)
-    try:
-        yield made
-    finally:
-        for child in made.children:
-            if child.poll() is None:
-                child.kill()
-            child.communicate()
-        done = made.run("down", "--name", made.name)
-        left = [*(folder / "lab").glob("*/")]
-        subprocess.run(["rm", "-rf", folder], check=True)
-        assert done.code == 0, done.err
-        assert not left, f"left behind: {left}"
-        assert not network.namespaces(made.lab.namespace_prefix)
+    with leftovers.recorded(remove, made.name, folder):
+        try:
+            yield made
+        finally:
+            for child in made.children:
+                if child.poll() is None:
+                    child.kill()
+                child.communicate()
+            remove(made.name, folder)
+
+
+def remove(name: str, folder: str | Path) -> None:
+    """Delete a world with its cluster."""
+    made = World(name, Path(folder))
+    done = made.run("down", "--name", made.name)
+    left = [*(made.folder / "lab").glob("*/")]
+    subprocess.run(["rm", "-rf", folder], check=True)
+    assert done.code == 0, done.err
+    assert not left, f"left behind: {left}"
+    assert not network.namespaces(made.lab.namespace_prefix)

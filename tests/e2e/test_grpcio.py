@@ -8,8 +8,8 @@ import pytest
 from steersman import transport
 
 from tests.e2e.cluster import world
-from tests.e2e.test_tokens import account_in_pod
 from tests.support.eventually import eventually_sync
+from tests.support.pod_programs import account_in_pod
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long]
 

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from tests.e2e.cluster import STEER, World
-from tests.e2e.test_xds import CALLER, PYTHON, deployment
 from tests.support.eventually import eventually_sync
+from tests.support.pod_programs import CALLER, PYTHON, deployment
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 

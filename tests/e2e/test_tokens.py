@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
-import sys
 from pathlib import Path
 
 import pytest
@@ -14,14 +12,9 @@ from steersman.client import connect
 from steersman.config import Context
 
 from tests.e2e.cluster import World
+from tests.support.pod_programs import account_in_pod, in_pod
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
-
-PLACE = "/var/run/secrets/kubernetes.io/serviceaccount"
-
-
-def in_pod(cluster: World, pod: str, file: str) -> str:
-    return cluster.steer("exec", pod, "--", "cat", f"{PLACE}/{file}")
 
 
 async def test_a_token_is_bound_to_its_pod(cluster: World) -> None:
@@ -63,30 +56,3 @@ async def reached(cluster: World) -> None:
 
 def test_a_program_in_a_pod_finds_the_apiserver_and_is_its_account(cluster: World, tmp_path: Path) -> None:
     assert account_in_pod(cluster, tmp_path) == ["default", "system:serviceaccount:default:default"]
-
-
-def account_in_pod(cluster: World, tmp_path: Path) -> list[str]:
-    """Return the namespace and user of the SDK with a pod's files and variables, in its node's network."""
-    pod = cluster.pods()[0]
-    name, node = pod["metadata"]["name"], pod["spec"]["nodeName"]
-    for file in ("token", "ca.crt", "namespace"):
-        (tmp_path / file).write_text(in_pod(cluster, name, file))
-    variables = dict(
-        line.partition("=")[::2] for line in cluster.steer("exec", name, "--", "env").splitlines() if "=" in line
-    )
-    script = """
-import asyncio, json, sys
-from pathlib import Path
-from steersman import config, auth_reviews
-from steersman.authentication.v1 import SelfSubjectReview
-from steersman.client import connect
-context = config.in_pod(json.loads(sys.argv[1]), Path(sys.argv[2]))
-async def main():
-    async with connect(context) as api:
-        print(context.namespace, (await auth_reviews.ask(api, SelfSubjectReview())).status.user_info.username)
-asyncio.run(main())
-"""
-    machine = next(each for each in cluster.lab.nodes if each.name == node)
-    done = cluster.inside(machine, sys.executable, "-c", script, json.dumps(variables), str(tmp_path))
-    assert done.code == 0, done.err
-    return done.out.split()

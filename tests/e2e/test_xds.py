@@ -6,51 +6,18 @@ import json
 import subprocess
 import sys
 from collections.abc import Iterator
-from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.e2e.cluster import STEER, World
-from tests.support import grpc_traffic
 from tests.support.eventually import eventually_sync
+from tests.support.pod_programs import CALLER, FOLDERS, PROGRAM, PYTHON, deployment
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 
-PROGRAM = Path(grpc_traffic.__file__)
-# Pods have the Python of this computer, at the same paths.
-FOLDERS = {"/usr": "/usr", "/lib": "/usr/lib", "/lib64": "/usr/lib64", sys.prefix: sys.prefix}
 FOLDERS |= {sys.base_prefix: sys.base_prefix, str(PROGRAM.parent): str(PROGRAM.parent)}
 
 
-def deployment(name: str, replicas: int, command: list[str], **fields: Any) -> dict[str, Any]:
-    mounts = [{"name": f"v{i}", "mountPath": path, "readOnly": True} for i, path in enumerate(FOLDERS)]
-    volumes = [{"name": f"v{i}", "hostPath": {"path": path}} for i, path in enumerate(FOLDERS.values())]
-    pod_name = {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}
-    container = {
-        "name": name,
-        "image": "steersman.local/busybox:1",
-        "command": command,
-        "env": [pod_name],
-        "volumeMounts": mounts,
-        **fields,
-    }
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": {"name": name},
-        "spec": {
-            "replicas": replicas,
-            "selector": {"matchLabels": {"app": name}},
-            "template": {
-                "metadata": {"labels": {"app": name}},
-                "spec": {"containers": [container], "volumes": volumes, "terminationGracePeriodSeconds": 10},
-            },
-        },
-    }
-
-
-PYTHON = [sys.executable, str(PROGRAM)]
 SERVERS = deployment(
     "names",
     3,
@@ -59,7 +26,6 @@ SERVERS = deployment(
     # gRPC's server for Python cancels calls that arrive while it stops.
     lifecycle={"preStop": {"sleep": {"seconds": 2}}},
 )
-CALLER = deployment("caller", 1, ["sleep", "3600"])
 SERVICE = {
     "apiVersion": "v1",
     "kind": "Service",

@@ -16,6 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from host.subprocesses import run
+from tests.support import leftovers
 from tests.support.eventually import eventually_sync
 from tests.support.steer_command import Done
 from tools.releases import releases
@@ -178,6 +179,7 @@ def computers(folder: Path, *names: str) -> Iterator[list[Computer]]:
     """Run computers with these names."""
     switch = f"steer-computers{secrets.token_hex(3)}"
     with ExitStack() as stack:
+        stack.enter_context(leftovers.recorded(leftovers.remove_namespaces, switch))
         run("ip", "netns", "add", switch)
         stack.callback(run, "ip", "netns", "delete", switch)
         links = ["link set lo up", "link add switch type bridge forward_delay 0"]
@@ -186,6 +188,7 @@ def computers(folder: Path, *names: str) -> Iterator[list[Computer]]:
         made = []
         for number, name in enumerate(names, 1):
             stack.callback(shutil.rmtree, folder / name, ignore_errors=True)
+            stack.enter_context(leftovers.recorded(_remove_cgroups, name))
             stack.callback(_remove_cgroups, name)
             made.append(Computer(name, number, folder / name, switch))
             stack.callback(made[-1].cut_power)

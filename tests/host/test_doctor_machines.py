@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.host.computers import PREFIX, SWITCH, Computer, computers, run_at_switch
-from tests.host.test_machines import ready_nodes, tokens
 from tests.support.eventually import eventually_sync
+from tests.support.installations import ready_nodes, tokens
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 

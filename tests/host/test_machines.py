@@ -14,22 +14,13 @@ from steersman.pki import Authority
 from host.membership.join_token import JoinToken, point
 from tests.host.computers import Computer, computers, earlier_build, run_at_switch
 from tests.support.eventually import eventually_sync
+from tests.support.installations import ready_nodes, tokens
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 EXAMPLE = ROOT / "examples" / "web.yaml"
 NGINX_MODULES = "/usr/lib/nginx/modules"
-
-
-def tokens(text: str) -> list[str]:
-    """Return the tokens in the output of `steer init` or `steer token create`."""
-    return re.findall(r" join \S+ (\S+)", text)
-
-
-def ready_nodes(computer: Computer) -> set[str]:
-    rows = [line.split() for line in computer.steer("get", "nodes").splitlines()[1:]]
-    return {name for name, status, *_ in rows if status == "Ready"}
 
 
 def running_pods(computer: Computer) -> set[str]:

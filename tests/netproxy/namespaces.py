@@ -11,6 +11,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.support import leftovers
+
 # Answers every TCP connection and UDP datagram of both IP families with "<name> <address the peer came from>".
 SERVER = """
 import socket, sys, threading
@@ -208,8 +210,9 @@ class World:
 @contextlib.contextmanager
 def world() -> Iterator[World]:
     made = World()
-    try:
-        made.build()
-        yield made
-    finally:
-        made.close()
+    with leftovers.recorded(leftovers.remove_namespaces, f"{made.tag}-"):
+        try:
+            made.build()
+            yield made
+        finally:
+            made.close()

@@ -14,10 +14,10 @@ from netproxy.announcer.announcer import GONE_AFTER_S, INTERVAL_S, Announcer
 from netproxy.announcer.candidates import Candidacy, candidacies
 from netproxy.rules.arguments import AddressArgument
 from netproxy.rules.family import IPV4
-from tests.netproxy.conftest import NFTABLES, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node, service, slice_of
 from tests.support.eventually import eventually
+from tests.support.netproxy.proxier import NFTABLES, RunningProxier
 
 ADDRESS = "192.0.2.200"
 NAMES = ("n1", "n2", "n3", "n4")

@@ -11,11 +11,11 @@ import pytest
 from steersman.core.v1 import Service
 from steersman.testing import ControlPlane
 
-from tests.netproxy.conftest import NFTABLES, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import service, slice_of
-from tests.netproxy.test_dual_stack import POD_NETWORKS, Machine, both
 from tests.support.eventually import eventually
+from tests.support.netproxy.dual_stack import POD_NETWORKS, Machine, both
+from tests.support.netproxy.proxier import NFTABLES, RunningProxier
 
 AS_NUMBER = 64512
 SPEAKER = "127.0.0.1:50051"

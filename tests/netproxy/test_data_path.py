@@ -15,10 +15,10 @@ import pytest
 from steersman.core.v1 import Node
 from steersman.testing import ControlPlane
 
-from tests.netproxy.conftest import IPTABLES, IPVS, NFTABLES, Mode, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node, service, slice_of
 from tests.support.eventually import eventually
+from tests.support.netproxy.proxier import IPTABLES, IPVS, NFTABLES, Mode, RunningProxier
 
 pytestmark = pytest.mark.root
 

@@ -14,11 +14,11 @@ from steersman.testing import ControlPlane
 
 from netproxy.rules.firewall_rules import desired_rules, parse, update_input
 from netproxy.rules.options import Options
-from tests.netproxy.conftest import NFTABLES, POD_NETWORK, Mode, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node, service, slice_of
-from tests.netproxy.test_policies import pod, policy
 from tests.support.eventually import eventually
+from tests.support.netproxy.policies import pod, policy
+from tests.support.netproxy.proxier import NFTABLES, POD_NETWORK, Mode, RunningProxier
 
 NODE, SERVER, CLUSTER_IP = "192.0.2.11", "10.244.1.5", "10.96.0.20"
 FLAGS = ("--pod-bridge", "cni0", "--canary-period", "200ms", "--metrics-address", f"{NODE}:10249")

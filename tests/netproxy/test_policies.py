@@ -11,21 +11,19 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-import yaml
 from steersman import errors
-from steersman.core.v1 import Namespace, Pod, ServiceAccount
-from steersman.manifests import codec
-from steersman.networking.v1 import NetworkPolicy
+from steersman.core.v1 import Namespace, ServiceAccount
 from steersman.testing import ControlPlane
 
 from netproxy.policy import iptables_policies
 from netproxy.policy.isolation import Isolation, compile_isolation
 from netproxy.policy.nft_policies import table_input
 from netproxy.rules.family import IPV4
-from tests.netproxy.conftest import IPTABLES, NFTABLES, RunningProxier
 from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node
 from tests.support.eventually import eventually
+from tests.support.netproxy.policies import pod, policy
+from tests.support.netproxy.proxier import IPTABLES, NFTABLES, RunningProxier
 
 # Connects to all addresses and ports at once; prints those that answer.
 PROBE = """
@@ -61,14 +59,6 @@ ADDRESSES = {"web": "10.244.1.5", "api": "10.244.1.6", "far": "10.244.2.5", "oth
 SERVERS = ("web", "api", "far")
 
 
-def pod(name: str, address: str, node_name: str, *, namespace: str = "default") -> Pod:
-    made = Pod(metadata={"name": name, "namespace": namespace, "labels": {"app": name}}, spec={"node_name": node_name})
-    container = made.spec.containers.add(name="main", image="none")
-    container.ports.add(name="https", container_port=443)
-    made.status.pod_ip, made.status.phase = address, "Running"
-    return made
-
-
 PODS = [
     pod("web", ADDRESSES["web"], "n1"),
     pod("api", ADDRESSES["api"], "n1"),
@@ -76,17 +66,6 @@ PODS = [
     pod("other", ADDRESSES["other"], "n1", namespace="tests"),
 ]
 NAMESPACES = [Namespace(metadata={"name": name, "labels": {"team": name}}) for name in ("default", "tests")]
-
-
-def policy(spec: str) -> NetworkPolicy:
-    manifest = {
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "NetworkPolicy",
-        "metadata": {"name": "p", "namespace": "default"},
-    }
-    made = codec.decode_object({**manifest, "spec": yaml.safe_load(spec)})
-    assert isinstance(made, NetworkPolicy)
-    return made
 
 
 def all_ways() -> set[str]:

@@ -14,10 +14,10 @@ from netproxy.host.network import announced_uplinks, enable_forwarding
 from netproxy.host.pod_routes import Route, desired_routes, route_commands
 from netproxy.host.tunnel import hardware_address
 from netproxy.rules.family import IPV4, IPV6
-from tests.netproxy.conftest import NFTABLES, RunningProxier
 from tests.netproxy.namespaces import World
 from tests.netproxy.objects import node
 from tests.support.eventually import eventually
+from tests.support.netproxy.proxier import NFTABLES, RunningProxier
 
 # Sends 200 kB to whoever connects, or counts what it receives.
 SEND = """

@@ -20,11 +20,11 @@ from netproxy.userspace.descriptors import Descriptors
 from netproxy.userspace.ports import ProxyPort
 from netproxy.userspace.tcp import TcpListener
 from netproxy.userspace.udp import UdpListener
-from tests.netproxy.conftest import USERSPACE, RunningProxier
 from tests.netproxy.namespaces import World
 from tests.netproxy.objects import node, service, slice_of
 from tests.store.process import free_port
 from tests.support.eventually import eventually
+from tests.support.netproxy.proxier import USERSPACE, RunningProxier
 
 LOOPBACK, CLIENT = AddressArgument("127.0.0.1"), AddressArgument("192.0.2.1")
 A, B = (Endpoint(AddressArgument(f"10.244.1.{number}"), 80) for number in (5, 6))

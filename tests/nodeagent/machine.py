@@ -16,6 +16,7 @@ from pathlib import Path
 
 from host import machine as host_machine
 from host.runtime import containerd, images
+from tests.support import leftovers
 from tests.support.eventually import eventually_sync
 
 
@@ -116,7 +117,9 @@ def machine() -> Iterator[Machine]:
     name = f"sn-{secrets.token_hex(4)}"
     base = Path(tempfile.mkdtemp(prefix=f"{name}-", dir="/tmp"))
     node = Machine(name=name, base=base, cgroup_root=f"/steersman-test/{name}")
-    try:
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(leftovers.recorded(remove_abandoned, name, base, node.cgroup_root))
+        stack.callback(_remove, node)
         subprocess.run(["ip", "netns", "add", name], check=True)
         subprocess.run(["ip", "-n", name, "link", "set", "lo", "up"], check=True)
         (base / "cni").mkdir()
@@ -129,17 +132,25 @@ def machine() -> Iterator[Machine]:
             path.write_bytes(content)
             node.ctr("images", "import", path)
         yield node
-    finally:
-        for process in node.processes:
-            if process.poll() is None:
-                process.send_signal(signal.SIGKILL)
-            process.wait()
-        # Containers outlive containerd; killing the shims and what they started ends them.
-        for pid in _children_of_shims(base):
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-        eventually_sync(lambda: not _children_of_shims(base), 10)
-        _unmount_below(base)
-        subprocess.run(["ip", "netns", "delete", name], capture_output=True)
-        _remove_cgroups(node.cgroup_root)
-        shutil.rmtree(base, ignore_errors=True)
+
+
+def remove_abandoned(name: str, base: str, cgroup_root: str) -> None:
+    """Remove the node of a killed run."""
+    leftovers.remove_namespaces(name)
+    _remove(Machine(name, Path(base), cgroup_root))
+
+
+def _remove(node: Machine) -> None:
+    for process in node.processes:
+        if process.poll() is None:
+            process.send_signal(signal.SIGKILL)
+        process.wait()
+    # Containers outlive containerd; killing the shims and what they started ends them.
+    for pid in _children_of_shims(node.base):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    eventually_sync(lambda: not _children_of_shims(node.base), 10)
+    _unmount_below(node.base)
+    subprocess.run(["ip", "netns", "delete", node.name], capture_output=True)
+    _remove_cgroups(node.cgroup_root)
+    shutil.rmtree(node.base, ignore_errors=True)

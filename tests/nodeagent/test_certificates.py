@@ -22,11 +22,11 @@ from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.volume_files import CertificatePlace, Credential, VolumeSources, files_of
 from nodeagent.volumes.certificate_manager import CertificateManager
 from tests.apiserver import access
-from tests.apiserver.conftest import Served, identities, served
 from tests.apiserver.objects import pod
-from tests.controllers.conftest import run_controllers
-from tests.nodeagent.test_tokens import Watch
+from tests.support.apiserver.server import Served, identities, served
+from tests.support.controllers.manager import run_controllers
 from tests.support.eventually import eventually
+from tests.support.nodeagent.clock import Watch
 
 __all__ = ["identities", "served"]
 

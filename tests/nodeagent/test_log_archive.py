@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
@@ -273,7 +274,12 @@ async def test_invalid_requests_are_rejected(channel: grpc.aio.Channel, request_
 def children() -> list[str]:
     """Return the command lines of this process's children."""
     pids = Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
-    return [Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ") for pid in pids]
+    found = []
+    for pid in pids:
+        # A child may end between the two reads.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            found.append(Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " "))
+    return found
 
 
 async def test_a_cancelled_call_ends_the_search(node: NodeLogs, channel: grpc.aio.Channel) -> None:

@@ -20,7 +20,7 @@ from nodeagent.pod.resources import BURSTABLE, CgroupLimits
 from tests.nodeagent.cluster import Cluster, condition
 from tests.nodeagent.machine import Machine
 from tests.nodeagent.registry import registry
-from tests.nodeagent.test_real_pods import WEB
+from tests.support.nodeagent.manifests import WEB
 
 pytestmark = pytest.mark.root
 

@@ -12,23 +12,10 @@ from steersman.clock import RealClock
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.static_pods import HASH, MIRROR
 
-from host.runtime import images
 from nodeagent.sources.manifest_folder import ManifestFolder
 from tests.nodeagent.cluster import NODE, Cluster
 from tests.nodeagent.machine import Machine
-
-
-def manifest(name: str, command: str = "sleep 1000", more: str = "") -> str:
-    return f"""\
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}}}
-spec:
-  terminationGracePeriodSeconds: 1
-  {more}
-  containers:
-  - {{name: main, image: "{images.BUSYBOX}", command: [sh, -c, "{command}"]}}
-"""
+from tests.support.nodeagent.manifests import manifest
 
 
 class Folder:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
 import json
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from dataclasses import dataclass
 
 import pytest
 from steersman import auth_reviews, errors
@@ -19,36 +17,12 @@ from steersman.storage.v1 import CSIDriver
 from nodeagent.pod.config.volume_files import tokens_of
 from nodeagent.volumes.persistent.driver_objects import TOKENS, DriverObjects
 from nodeagent.volumes.token_manager import TokenManager
-from tests.apiserver.conftest import Served, identities, served
 from tests.apiserver.objects import pod
+from tests.support.apiserver.server import Served, identities, served
 from tests.support.eventually import eventually
+from tests.support.nodeagent.clock import Watch
 
 __all__ = ["identities", "served"]
-
-
-@dataclass
-class Watch:
-    """A clock whose sleeping tasks the test wakes."""
-
-    asked_s: list[float] = field(default_factory=list)
-    _sleepers: list[asyncio.Event] = field(default_factory=list)
-
-    def now(self) -> datetime:
-        return datetime.now(UTC)
-
-    def monotonic(self) -> float:
-        return 0.0
-
-    async def sleep(self, seconds: float) -> None:
-        self.asked_s.append(seconds)
-        woken = asyncio.Event()
-        self._sleepers.append(woken)
-        await woken.wait()
-
-    def wake(self) -> None:
-        for sleeper in self._sleepers:
-            sleeper.set()
-        self._sleepers.clear()
 
 
 @dataclass

@@ -23,10 +23,9 @@ from steersman.rules.tolerations import UNINITIALIZED
 
 from tests.nodeagent.cluster import condition
 from tests.nodeagent.machine import Machine
-from tests.nodeagent.test_real_pods import WEB
-from tests.nodeagent.test_static_pods import manifest
 from tests.scheduler.control_plane import ROOT, ControlPlane
 from tests.support.eventually import eventually
+from tests.support.nodeagent.manifests import WEB, manifest
 
 pytestmark = pytest.mark.root
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.host.computers import computers
-from tests.host.test_machines import ready_nodes, tokens
+from tests.support.installations import ready_nodes, tokens
 
 
 @pytest.mark.root

@@ -8,18 +8,11 @@ from datetime import UTC, datetime
 
 import pytest
 from steersman import errors, testing, until
-from steersman.apps.v1 import Deployment
 from steersman.core.v1 import ConfigMap, Pod
 from steersman.testing import VirtualLoop, environment, run_virtual
 
+from tests.support.deployments import deployment
 from tests.support.eventually import eventually
-
-
-def deployment(name: str, replicas: int) -> Deployment:
-    labels = {"app": name}
-    template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "main", "image": "web:1"}]}}
-    spec = {"replicas": replicas, "selector": {"match_labels": labels}, "template": template}
-    return Deployment(metadata={"name": name, "namespace": "default"}, spec=spec)
 
 
 async def roll_out(plane: testing.ControlPlane) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.apiserver.conftest import api, identities, served
-from tests.controllers.test_certificates_and_tokens import trusting
+from tests.support.apiserver.server import api, identities, served
+from tests.support.controllers.certificates import trusting
 
 __all__ = ["api", "identities", "served", "trusting"]

@@ -14,9 +14,9 @@ from steersman.client import Api
 from apiserver.audit import writer
 from apiserver.audit.log import RotatedFile
 from apiserver.audit.writer import BackgroundWriter
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
-from tests.apiserver.test_audit import audited
+from tests.support.apiserver.audit import audited
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually, eventually_sync
 
 __all__ = ["audited"]

@@ -9,9 +9,9 @@ from steersman.core.v1 import Node
 
 from controllers.certificates import plan
 from tests.apiserver.access import certificate_request
-from tests.apiserver.conftest import Served
-from tests.apiserver.test_tokens import bootstrap_token
-from tests.controllers.test_certificates_and_tokens import signed
+from tests.support.apiserver.credentials import bootstrap_token
+from tests.support.apiserver.server import Served
+from tests.support.controllers.certificates import signed
 from tests.support.eventually import eventually
 
 

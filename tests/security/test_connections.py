@@ -20,9 +20,9 @@ from steersman.server.grpc_server import GrpcServer
 from steersman.server.tls import client_context
 
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.server import Served
 from tests.support.echo_server import Echo
 from tests.support.eventually import eventually
 from tests.support.raw_client import RawClient

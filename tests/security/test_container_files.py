@@ -15,7 +15,7 @@ from nodeagent.paths import NodePaths
 from nodeagent.pod.config import cri_labels
 from nodeagent.volumes.manager import VolumeManager
 from tests.nodeagent.cluster import Cluster
-from tests.nodeagent.conftest import cluster, inside, node
+from tests.support.nodeagent.fixtures import cluster, inside, node
 
 __all__ = ["cluster", "inside", "node"]
 

@@ -14,8 +14,8 @@ from steersman.server.tls import client_context
 
 from apiserver.watchcache import watcher
 from apiserver.watchcache.history import BYTES_MAX
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 from tests.support.raw_client import RawClient
 

@@ -7,9 +7,9 @@ from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Node
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-from tests.apiserver.test_pod_verbs import binding, bound
+from tests.support.apiserver.objects import binding, bound
+from tests.support.apiserver.server import Served
 
 
 async def test_reporting_an_amount_that_cannot_be_read(served: Served) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.nodeagent.cluster import Cluster
-from tests.nodeagent.conftest import cluster, inside, node
+from tests.support.nodeagent.fixtures import cluster, inside, node
 
 __all__ = ["cluster", "inside", "node"]
 

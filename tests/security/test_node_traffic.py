@@ -10,11 +10,11 @@ from netproxy.rules.arguments import AddressArgument, Chain, Network, address_of
 from netproxy.rules.family import IPV4
 from netproxy.rules.options import Options
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import service
-from tests.apiserver.test_rbac import becomes_allowed
 from tests.netproxy import objects
 from tests.netproxy.iptables_rules import Compiler
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.server import Served
 
 INJECTED = "192.0.2.0/24 -j ACCEPT\n-A INPUT -j DROP\n-A INPUT -s 192.0.2.0/24"
 

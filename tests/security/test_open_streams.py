@@ -18,10 +18,10 @@ from steersman.server.tls import TLSFiles
 
 from apiserver.rpc.open_streams import USER_MAX
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-from tests.apiserver.test_encryption import secret
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.encryption import secret
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 EXEC = "/steersman.core.v1.Pods/Exec"

@@ -12,9 +12,9 @@ from steersman.pod_identity import SIGNER
 
 from nodeagent.volumes import private_keys
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
-from tests.apiserver.test_pod_certificates import requested
-from tests.controllers.test_pod_certificates import answered
+from tests.support.apiserver.credentials import requested
+from tests.support.apiserver.server import Served
+from tests.support.controllers.certificates import answered
 
 
 async def test_the_certificate_of_a_pod_opens_no_apiserver(served: Served, trusting: Api) -> None:

@@ -8,11 +8,10 @@ from steersman.client import Api
 
 from apiserver.authn.user import User
 from tests.apiserver.access import asking
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-from tests.apiserver.test_admission import with_limits
-from tests.apiserver.test_eviction import budget, running
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.objects import budget, running, with_limits
+from tests.support.apiserver.server import Served
 
 MIRROR = "kubernetes.io/config.mirror"
 

@@ -7,8 +7,8 @@ from steersman import errors
 from steersman.client import Api
 
 from tests.apiserver import access
-from tests.apiserver.conftest import Served
-from tests.apiserver.test_rbac import becomes_allowed
+from tests.support.apiserver.credentials import becomes_allowed
+from tests.support.apiserver.server import Served
 
 RBAC = "rbac.authorization.k8s.io"
 

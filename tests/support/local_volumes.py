@@ -17,6 +17,7 @@ from csi import csi_pb2
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
+from tests.support import leftovers
 from tests.support.eventually import eventually_sync
 
 MIB = 1024 * 1024
@@ -113,12 +114,19 @@ class Driver:
 def running_driver() -> Iterator[Driver]:
     """A driver in a folder of its own, with nothing left of it afterwards."""
     driver = Driver(Path(tempfile.mkdtemp(prefix="sv-", dir="/tmp")))
-    try:
-        driver.start()
-        yield driver
-    finally:
-        driver.clean_up()
-        shutil.rmtree(driver.folder)
+    with leftovers.recorded(remove_abandoned, driver.folder):
+        try:
+            driver.start()
+            yield driver
+        finally:
+            driver.clean_up()
+            shutil.rmtree(driver.folder)
+
+
+def remove_abandoned(folder: str) -> None:
+    """Remove the mounts, devices and files of a killed run's driver."""
+    Driver(Path(folder)).clean_up()
+    shutil.rmtree(folder)
 
 
 def devices_of(driver: Driver) -> list[str]:

@@ -17,7 +17,7 @@ from steersman.testing import ControlPlane
 from textual.pilot import Pilot
 from textual.widgets import Log, Static
 
-from tests.dashboard.conftest import MANIFEST
+from tests.support.dashboard.site import MANIFEST
 from tests.support.eventually import eventually
 
 

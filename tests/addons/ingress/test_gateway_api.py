@@ -10,7 +10,7 @@ from addons.ingress.gateway_api.attachment import Attachments
 from addons.ingress.routes import SecretName
 from addons.ingress.routing_table import ROUTES_MAX, compile_table
 from tests.addons.ingress.gateways import ALL, HTTP, HTTPS, attached, gateway, route, rule
-from tests.addons.ingress.test_routing_table import ingress
+from tests.support.ingress.objects import ingress
 
 
 def conditions(found: Attachments, name: str, *, namespace: str = "shop", kind: str = "HTTPRoute") -> dict[str, Any]:

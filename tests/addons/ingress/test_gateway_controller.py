@@ -22,8 +22,8 @@ from addons.ingress.backends import Backends
 from addons.ingress.controller import IngressController
 from addons.ingress.gateway_api.follower import PLURALS
 from tests.addons.ingress.gateways import gateway, route, rule
-from tests.addons.ingress.test_routing_table import ingress
 from tests.support.eventually import eventually
+from tests.support.ingress.objects import ingress
 
 
 @dataclass

@@ -13,9 +13,9 @@ import grpc
 import pytest
 
 from tests.addons.ingress.gateways import HTTP, HTTPS, attached, gateway, route, rule
-from tests.addons.ingress.test_engine import Proxy, pod, proxy
-from tests.addons.ingress.test_routing_table import ingress
 from tests.support.identity import create_identity
+from tests.support.ingress.objects import ingress
+from tests.support.ingress.proxy import Proxy, pod, proxy
 
 __all__ = ["proxy"]
 

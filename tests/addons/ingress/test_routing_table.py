@@ -8,23 +8,12 @@ from typing import Any
 import pytest
 from steersman.core.v1 import Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.networking.v1 import Ingress, IngressClass
+from steersman.networking.v1 import IngressClass
 
 from addons.ingress.backends import addresses
 from addons.ingress.routes import Backend
 from addons.ingress.routing_table import CONTROLLER, DEFAULT_CLASS, ROUTES_MAX, compile_table, is_ours
-
-
-def ingress(name: str, *paths: str, host: str = "a.example.com", created: int = 1, **annotations: str) -> Ingress:
-    made = Ingress(metadata={"name": name, "namespace": "shop"})
-    made.metadata.creation_timestamp.seconds = created
-    for key, value in annotations.items():
-        made.metadata.annotations[f"nginx.ingress.kubernetes.io/{key.replace('_', '-')}"] = value
-    rule = made.spec.rules.add(host=host)
-    for path in paths:
-        found = rule.ingress_rule_value.http.paths.add(path=path, path_type="Prefix")
-        found.backend.service.name, found.backend.service.port.number = name, 80
-    return made
+from tests.support.ingress.objects import ingress
 
 
 def test_longer_paths_come_first() -> None:

@@ -20,41 +20,12 @@ from steersman.manifests import codec
 from steersman.server.grpc_server import GrpcServer
 
 from apiserver.custom_resources.conversion import METHOD
-from tests.apiserver.conftest import Served
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
+from tests.support.apiserver.conversion import TOGETHER, converted, two_versions
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 from tests.support.identity import create_identity
 from tests.support.webhook_server import webhook_server
-
-# Version v1 has one field for what are two in v2, as in Kubernetes' own example.
-TOGETHER = {"type": "object", "properties": {"hostPort": {"type": "string"}}}
-APART = {"type": "object", "properties": {"host": {"type": "string"}, "port": {"type": "string"}}}
-
-
-def two_versions(client_config: dict[str, Any], storage: str = "v1") -> CustomResourceDefinition:
-    conversion = {
-        "strategy": "Webhook",
-        "webhook": {"clientConfig": client_config, "conversionReviewVersions": ["v1"]},
-    }
-    return definition(
-        version("v1", spec=TOGETHER, storage=storage == "v1"),
-        version("v2", spec=APART, storage=storage == "v2"),
-        conversion=conversion,
-    )
-
-
-def converted(request: dict[str, Any]) -> dict[str, Any]:
-    """Answer a ConversionReview."""
-    objects = []
-    for obj in request["objects"]:
-        spec = obj.get("spec", {})
-        if request["desiredAPIVersion"].endswith("v2"):
-            host, _, port = spec.get("hostPort", "").partition(":")
-            spec = {"host": host, "port": port}
-        else:
-            spec = {"hostPort": f"{spec.get('host', '')}:{spec.get('port', '')}"}
-        objects.append({**obj, "apiVersion": request["desiredAPIVersion"], "spec": spec})
-    return {"convertedObjects": objects, "result": {"status": "Success"}}
 
 
 async def both(api: Api, wanted: CustomResourceDefinition) -> tuple[ResourceClient[Any], ResourceClient[Any]]:

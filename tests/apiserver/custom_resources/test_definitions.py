@@ -12,8 +12,8 @@ from steersman.manifests import codec
 from steersman.rules.conditions import condition
 from steersman.rules.custom_resources.schema import DEPTH_MAX, FIELDS_MAX, VIOLATIONS_MAX
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
+from tests.support.apiserver.server import Served
 
 STRING, INTEGER = {"type": "string"}, {"type": "integer"}
 

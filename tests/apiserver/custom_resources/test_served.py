@@ -15,8 +15,8 @@ from steersman.client import Api
 from steersman.manifests import codec
 
 from apiserver.storage.interface import KEY_ROOT
-from tests.apiserver.conftest import Served
 from tests.apiserver.custom_resources.definitions import SPEC, client_of, create, custom, definition, version
+from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually
 
 SERVICE = "stable.example.com.v1.CronTabs"

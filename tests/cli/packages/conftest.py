@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 from steer.packages.helm import PROGRAM
 
-from tests.cli.write_commands.conftest import api, identities, running, served, steer
+from tests.support.apiserver.server import identities, served
+from tests.support.cli.charts import Chart
+from tests.support.cli.write_commands import api, steer
+from tests.support.controllers.manager import running
 
 __all__ = ["api", "identities", "running", "served", "steer"]
-
-Chart = Callable[..., str]
 
 
 @pytest.fixture
@@ -54,11 +54,3 @@ def chart(tmp_path: Path) -> Chart:
         return str(folder)
 
     return write
-
-
-def config_map(name: str, value: str = "1", annotations: str = "") -> str:
-    """Return a ConfigMap as a YAML document."""
-    return (
-        f"---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: {name}, annotations: {{{annotations}}}}}\n"
-        f"data: {{x: '{value}'}}\n"
-    )

@@ -17,9 +17,9 @@ import pytest
 from steer.packages.helm import PROGRAM
 from steersman.client import Api
 
-from tests.cli.packages.conftest import Chart
-from tests.cli.write_commands.conftest import Steer
 from tests.store.process import free_port
+from tests.support.cli.charts import Chart
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("real_helm")]

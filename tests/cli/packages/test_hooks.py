@@ -8,8 +8,8 @@ import pytest
 from steersman.batch.v1 import Job
 from steersman.client import Api
 
-from tests.cli.packages.conftest import Chart, config_map
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.charts import Chart, config_map
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
 
 pytestmark = pytest.mark.usefixtures("helm")

@@ -11,8 +11,8 @@ from steersman.client import Api
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Secret
 
-from tests.cli.packages.conftest import Chart, config_map
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.charts import Chart, config_map
+from tests.support.cli.write_commands import Steer
 
 pytestmark = pytest.mark.usefixtures("helm")
 

@@ -9,7 +9,7 @@ from steersman.apps.v1 import Deployment
 from steersman.client import Api
 
 from tests.apiserver.objects import config_map, deployment, pod, service
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
 
 CONFIG = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s, labels: {app: shop}}\ndata: {x: '%s'}\n---\n"

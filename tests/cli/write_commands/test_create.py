@@ -9,8 +9,8 @@ import yaml
 from steersman.client import Api
 from steersman.core.v1 import ServiceAccount
 
-from tests.apiserver.conftest import Served
-from tests.cli.write_commands.conftest import Steer
+from tests.support.apiserver.server import Served
+from tests.support.cli.write_commands import Steer
 
 WORDS = [
     ("deployment web --image a:1 --image b:1 --replicas 2 --port 80", "deployment.apps/web"),

@@ -13,7 +13,7 @@ from steersman.client import Api
 from steersman.core.v1 import Node
 
 from tests.apiserver.objects import pod
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.write_commands import Steer
 
 POD: dict[str, Any] = {
     "apiVersion": "v1",

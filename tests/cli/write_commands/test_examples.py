@@ -13,8 +13,8 @@ from steersman import config
 from steersman.config import Context
 from steersman.pki import Authority
 
-from tests.cli.write_commands.conftest import Steer
-from tests.cli.write_commands.test_help import every
+from tests.support.cli.command_tree import every
+from tests.support.cli.write_commands import Steer
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "cli" / "changing.md"
 # Separates an example from the comment beside it.

@@ -8,9 +8,9 @@ from steersman.client import Api
 from steersman.core.v1 import Node, Pod
 from steersman.policy.v1 import PodDisruptionBudget
 
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import config_map, pod
-from tests.cli.write_commands.conftest import Steer, command_line
+from tests.support.apiserver.server import Served
+from tests.support.cli.write_commands import Steer, command_line
 from tests.support.eventually import eventually
 
 

@@ -10,8 +10,9 @@ import pytest
 from steersman.client import Api
 
 from tests.apiserver.objects import config_map, deployment, pod
-from tests.cli.write_commands.conftest import Done, Steer
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
+from tests.support.steer_command import Done
 
 MANIFEST = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\ndata: {%s}\n"
 

@@ -15,7 +15,7 @@ from steersman.apps.v1 import ControllerRevision, StatefulSet
 from steersman.client import DELETED, Api
 
 from tests.apiserver.objects import deployment, pod
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
 
 

@@ -9,7 +9,7 @@ from steersman.client import Api
 from steersman.core.v1 import Pod
 
 from tests.apiserver.objects import config_map, deployment, pod, service
-from tests.cli.write_commands.conftest import Steer
+from tests.support.cli.write_commands import Steer
 
 
 async def test_a_pod_is_created_from_all_flags(api: Api, steer: Steer) -> None:

@@ -22,9 +22,9 @@ from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange
 from apiserver.rpc import metrics
 from apiserver.storage.memory import MemoryStorage
-from tests.apiserver.conftest import Served
 from tests.apiserver.objects import pod
-from tests.cli.write_commands.conftest import Steer, command_line
+from tests.support.apiserver.server import Served
+from tests.support.cli.write_commands import Steer, command_line
 from tests.support.eventually import eventually
 
 

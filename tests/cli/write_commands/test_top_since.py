@@ -28,9 +28,9 @@ from apiserver.config import ApiserverSettings, ServiceRange
 from apiserver.storage.memory import MemoryStorage
 from controllers.horizontal_pod_autoscaler.queried_metrics import QueriedMetrics
 from tests.apiserver.access import binding
-from tests.apiserver.conftest import Served
-from tests.cli.write_commands.conftest import Steer
 from tests.store.process import free_port
+from tests.support.apiserver.server import Served
+from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
 
 MIB = 1024 * 1024

@@ -16,8 +16,8 @@ from store.raft.memory_proposer import MemoryProposer
 from store.raft.proposer import Proposer
 from store.replica import Replica
 from store.state_machine import StateMachine
-from tests.contract.store.conftest import config
 from tests.store.process import identity
+from tests.support.store_config import config
 
 
 @pytest.fixture(params=["memory", "pysyncobj"])

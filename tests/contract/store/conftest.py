@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from store.bootstrap import Store, open_store
-from store.config import StoreConfig
 from store.membership import Members
 from store.raft.memory_proposer import MemoryProposer
 from store.replica import Replica
@@ -18,21 +17,7 @@ from store.services import EtcdServices
 from store.state_machine import StateMachine
 from tests.store.client import Client
 from tests.store.process import identity
-
-
-def config(folder: Path, quota: int = 2**31) -> StoreConfig:
-    peers = ("http://127.0.0.1:2380",)
-    return StoreConfig(
-        name="one",
-        data_dir=folder,
-        client_urls=("http://127.0.0.1:0",),
-        advertise_client_urls=("http://127.0.0.1:2379",),
-        peer_urls=peers,
-        advertise_peer_urls=peers,
-        initial_cluster={"one": peers},
-        progress_interval_s=0.2,
-        quota_bytes=quota,
-    )
+from tests.support.store_config import config
 
 
 async def no_defragment() -> None:

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 from steersman import testing
-from steersman.batch.v1 import CronJob
 from steersman.client import Api
 from steersman.controller.manager import Manager
 from steersman.testing import ControlPlane, run_virtual
@@ -17,7 +16,8 @@ from steersman.testing import ControlPlane, run_virtual
 from controllers.cron_job.controller import CronJobController
 from controllers.job.controller import JobController
 from controllers.job.orphans import JobOrphans
-from tests.controllers.job.jobs import end_all, job, running
+from tests.controllers.job.jobs import end_all, running
+from tests.support.controllers.cron_jobs import cron_job
 from tests.support.killed_process import run_with_kills
 
 START = datetime(2026, 3, 28, 23, 59, 30, tzinfo=UTC)
@@ -30,14 +30,6 @@ def run(scenario: Callable[[ControlPlane], Coroutine[Any, Any, None]]) -> None:
             await scenario(plane)
 
     run_virtual(main())
-
-
-def cron_job(schedule: str = "*/10 * * * *", *, namespace: str = "default", **spec: Any) -> CronJob:
-    template = {"spec": job(completions=1).spec}
-    return CronJob(
-        metadata={"name": "tick", "namespace": namespace},
-        spec={"schedule": schedule, "time_zone": "Europe/Berlin", "job_template": template, **spec},
-    )
 
 
 async def reasons(plane: ControlPlane) -> list[str]:

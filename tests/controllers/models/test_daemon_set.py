@@ -11,7 +11,7 @@ from steersman.rules.conditions import is_active
 from typing_extensions import override
 
 from controllers.daemon_set.placement import node_of
-from tests.controllers.test_daemon_set import daemon_set, is_rolled_out
+from tests.support.controllers.daemon_sets import daemon_set, is_rolled_out
 from tests.support.workload_model import Action, WorkloadModel, run_models
 
 

@@ -11,7 +11,7 @@ from steersman.policy.v1 import PodDisruptionBudget
 from steersman.rules.conditions import is_active
 from typing_extensions import override
 
-from tests.controllers.models.test_deployment import DeploymentModel
+from tests.support.controllers.deployment_model import DeploymentModel
 from tests.support.workload_model import Action, run_models
 
 

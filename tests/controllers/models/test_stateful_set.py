@@ -9,7 +9,7 @@ from steersman.apps.v1 import StatefulSet
 from steersman.core.v1 import Pod
 from typing_extensions import override
 
-from tests.controllers.test_stateful_set import is_rolled_out, stateful_set
+from tests.support.controllers.stateful_sets import is_rolled_out, stateful_set
 from tests.support.workload_model import Action, WorkloadModel, run_models
 
 

@@ -6,29 +6,16 @@ from steersman import errors
 from steersman.client import Api
 
 from tests.controllers.persistent_volume.objects import claim, storage_class, volume
+from tests.support.controllers.volumes import is_claim, phase_of_claim, told
 from tests.support.eventually import eventually
-
-
-async def phase_of_claim(api: Api, name: str) -> str:
-    return (await api.persistentvolumeclaims.get(name)).status.phase
 
 
 async def phase_of_volume(api: Api, name: str) -> str:
     return (await api.persistentvolumes.get(name)).status.phase
 
 
-async def is_claim(api: Api, name: str, phase: str) -> bool:
-    return await phase_of_claim(api, name) == phase
-
-
 async def is_volume(api: Api, name: str, phase: str) -> bool:
     return await phase_of_volume(api, name) == phase
-
-
-async def told(api: Api, name: str, reason: str) -> str:
-    """Return the message of an event about an object; empty: there is none."""
-    events = await api.events.list()
-    return next((e.message for e in events if (e.involved_object.name, e.reason) == (name, reason)), "")
 
 
 async def test_a_claim_gets_a_volume_and_releases_it(running: Api) -> None:

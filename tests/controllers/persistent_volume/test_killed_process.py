@@ -16,7 +16,7 @@ from controllers.volume_protection import StorageProtection
 from controllers.volume_snapshot.controller import SnapshotController
 from controllers.volume_snapshot.snapshotter import Snapshotter
 from tests.controllers.persistent_volume.objects import claim, storage_class
-from tests.controllers.volume_snapshot.test_snapshots import FROM_SNAPSHOT, snapshot, snapshot_class
+from tests.support.controllers.volumes import FROM_SNAPSHOT, snapshot, snapshot_class
 from tests.support.killed_process import run_with_kills
 from tests.support.memory_driver import DriverNode, MemoryDriver
 

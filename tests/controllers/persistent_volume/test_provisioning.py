@@ -14,9 +14,9 @@ from steersman.rules.persistent_volumes import SELECTED_NODE
 from steersman.storage.v1 import CSINode
 
 from controllers.csi.client import CALLS_MAX, WORKERS
-from tests.controllers.conftest import AddNode
 from tests.controllers.persistent_volume.objects import claim, storage_class
-from tests.controllers.persistent_volume.test_binding import is_claim, told
+from tests.support.controllers.manager import AddNode
+from tests.support.controllers.volumes import is_claim, told
 from tests.support.eventually import eventually
 from tests.support.memory_driver import TOPOLOGY, MemoryDriver
 

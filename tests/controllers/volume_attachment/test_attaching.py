@@ -11,9 +11,9 @@ from steersman.rules.csi_volumes import unique_name
 from steersman.rules.heartbeats import FAILOVER, FENCED
 
 from tests.apiserver.objects import pod
-from tests.controllers.conftest import AddNode
 from tests.controllers.persistent_volume.objects import DRIVER, claim, storage_class
-from tests.controllers.persistent_volume.test_binding import is_claim, told
+from tests.support.controllers.manager import AddNode
+from tests.support.controllers.volumes import is_claim, told
 from tests.support.eventually import eventually
 from tests.support.memory_driver import MemoryDriver
 

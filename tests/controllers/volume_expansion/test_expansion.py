@@ -11,9 +11,9 @@ from steersman.client import Api
 from steersman.core.v1 import PersistentVolumeClaim
 from steersman.rules.conditions import condition
 
-from tests.controllers.conftest import AddNode
 from tests.controllers.persistent_volume.objects import claim, storage_class
-from tests.controllers.persistent_volume.test_binding import is_claim, told
+from tests.support.controllers.manager import AddNode
+from tests.support.controllers.volumes import is_claim, told
 from tests.support.eventually import eventually
 from tests.support.memory_driver import MemoryDriver
 

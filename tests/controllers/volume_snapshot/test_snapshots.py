@@ -2,41 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import csi
 from google.protobuf.message import Message
 from steersman import errors
 from steersman.client import Api
-from steersman.manifests import codec
-from steersman.snapshot.v1 import VolumeSnapshot, VolumeSnapshotClass, VolumeSnapshotContent
+from steersman.snapshot.v1 import VolumeSnapshotContent
 
-from tests.controllers.conftest import AddNode
 from tests.controllers.persistent_volume.objects import DRIVER, claim, storage_class
-from tests.controllers.persistent_volume.test_binding import is_claim, told
+from tests.support.controllers.manager import AddNode
+from tests.support.controllers.volumes import FROM_SNAPSHOT, is_claim, snapshot, snapshot_class, told
 from tests.support.eventually import eventually
 from tests.support.memory_driver import MemoryDriver
-
-FROM_SNAPSHOT = {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "monday"}
-
-
-def snapshot_class(policy: str = "Delete") -> VolumeSnapshotClass:
-    made = VolumeSnapshotClass(metadata={"name": "fast"}, driver=DRIVER, deletion_policy=policy)
-    made.metadata.annotations["snapshot.storage.kubernetes.io/is-default-class"] = "true"
-    return made
-
-
-def snapshot(**source: str) -> VolumeSnapshot:
-    spec: dict[str, Any] = {"source": source or {"persistentVolumeClaimName": "data"}}
-    return codec.decode(
-        VolumeSnapshot,
-        {
-            "apiVersion": "snapshot.storage.k8s.io/v1",
-            "kind": "VolumeSnapshot",
-            "metadata": {"name": "monday", "namespace": "default"},
-            "spec": spec,
-        },
-    )
 
 
 async def prepare(api: Api, add_node: AddNode, policy: str = "Delete") -> dict[str, MemoryDriver]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import secrets
 import sys
 from collections.abc import Iterable
+from contextlib import ExitStack
 from types import TracebackType
 
 from host.subprocesses import run
@@ -12,6 +13,7 @@ from lab import network
 from lab.layout import Lab
 from lab.machines import process_tree
 from tests.store.cluster import Place
+from tests.support import leftovers
 
 MEMBERS = "abc"
 
@@ -24,12 +26,14 @@ class FaultyNetwork:
         self.name = name
         self._lab = Lab(name, len(MEMBERS))
         self._nodes = dict(zip(MEMBERS, self._lab.nodes, strict=True))
+        self._record = ExitStack()
 
     @classmethod
     def new(cls) -> FaultyNetwork:
         return cls(f"faults{secrets.token_hex(3)}")
 
     def __enter__(self) -> FaultyNetwork:
+        self._record.enter_context(leftovers.recorded(leftovers.remove_namespaces, self._lab.namespace_prefix))
         try:
             network.ensure(self._lab)
         except BaseException:
@@ -51,6 +55,7 @@ class FaultyNetwork:
     def _remove(self) -> None:
         for machine in self._lab.machines:
             network.remove(machine.namespace)
+        self._record.close()
 
     @property
     def bridge(self) -> str:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import secrets
 import sys
+from contextlib import ExitStack
 from types import TracebackType
 
 from host.subprocesses import run
 from lab import network
-from lab.machines import process_tree
+from tests.support import leftovers
 
 BRIDGE = "fabric"
 PREFIX = "198.18.1"
@@ -21,8 +22,10 @@ class Switch:
         """Create a switch with one port per machine."""
         self.namespace = f"uml{secrets.token_hex(3)}"
         self._ports = ports
+        self._record = ExitStack()
 
     def __enter__(self) -> Switch:
+        self._record.enter_context(leftovers.recorded(leftovers.remove_namespaces, self.namespace))
         run("ip", "netns", "add", self.namespace)
         script = [
             "link set lo up",
@@ -46,8 +49,8 @@ class Switch:
     def __exit__(
         self, _type: type[BaseException] | None, _error: BaseException | None, _trace: TracebackType | None
     ) -> None:
-        process_tree.end_all([self.namespace], grace_s=0)
-        network.remove(self.namespace)
+        leftovers.remove_namespaces(self.namespace)
+        self._record.close()
 
     def program(self, *arguments: str) -> list[str]:
         """Return the command that runs Python with these arguments at the switch."""

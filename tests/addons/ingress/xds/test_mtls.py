@@ -20,11 +20,11 @@ from nodeagent.pod.config.downward_api import NodeFacts
 from nodeagent.pod.config.volume_files import CertificatePlace, Credential, VolumeSources, files_of
 from nodeagent.volumes import atomic_writer
 from nodeagent.volumes.certificate_manager import CertificateManager
-from tests.addons.ingress.xds.test_grpc_clients import World, only, own_address, world
 from tests.apiserver import access
 from tests.apiserver.objects import pod
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
+from tests.support.ingress.xds import World, only, own_address, world
 
 __all__ = ["world"]
 
