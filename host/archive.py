@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import os
 import re
 import shutil
 import tarfile
@@ -11,6 +10,8 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
+
+from steersman import atomic_file
 
 from host.membership.store_command import STEER_STORE, store_command
 from host.subprocesses import run
@@ -37,29 +38,14 @@ def write(file: Path, parts: Mapping[str, Path], check: Callable[[Path], object]
         raise FileExistsError(f"{file} already exists")
     if not file.absolute().parent.is_dir():
         raise FileNotFoundError(f"{file.parent} is not a directory")
-    unfinished = file.with_name(f"{file.name}.part")
-    try:
-        unfinished.unlink(missing_ok=True)
-        # It contains the keys of the cluster. In a folder that others can write to, it may not be a file of theirs.
-        with os.fdopen(os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as output:
-            with tarfile.open(fileobj=output, mode="w:gz", compresslevel=3) as archive:
-                for name, path in parts.items():
-                    archive.add(path, name)
-            output.flush()
-            os.fsync(output.fileno())
-        check(unfinished)
-        size = unfinished.stat().st_size
-        try:
-            # Does not replace a file that has appeared meanwhile.
-            os.link(unfinished, file)
-        except FileExistsError:
-            raise
-        except OSError:
-            # Some file systems of removable disks and network shares have no hard links.
-            unfinished.rename(file)
-    finally:
-        unfinished.unlink(missing_ok=True)
-    return size
+    # It contains the keys of the cluster.
+    with atomic_file.writing(file, mode=atomic_file.PRIVATE, replace=False) as output:
+        with tarfile.open(fileobj=output, mode="w:gz", compresslevel=3) as archive:
+            for name, path in parts.items():
+                archive.add(path, name)
+        output.flush()
+        check(Path(output.name))
+        return output.tell()
 
 
 @contextmanager
@@ -105,8 +91,8 @@ def extract(file: Path, names: re.Pattern[str], folder: Path) -> None:
             if content is None:
                 raise BackupError(f"{file}: unexpected entry {each.name!r} in the backup")
             path = folder / each.name
-            path.parent.mkdir(mode=0o700, exist_ok=True)
-            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as output:
+            atomic_file.make_directory(path.parent, 0o700)
+            with atomic_file.writing(path, mode=atomic_file.PRIVATE, replace=False) as output:
                 shutil.copyfileobj(content, output)
 
 

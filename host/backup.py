@@ -16,6 +16,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
+from steersman import atomic_file
 from steersman.pki import Authority, AuthorityError, write_private
 
 from host import archive
@@ -102,12 +103,15 @@ def unpack(file: Path, chosen: MachineSettings) -> None:
     try:
         _extract(file, folder)
         _restore_store(file, folder / STORE, folder / "member", chosen)
-        PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
+        atomic_file.make_directory(PKI, 0o700)
         for each in FILES:
             write_private(PKI / each, (folder / "pki" / each).read_bytes())
         if (folder / REGISTRIES.name).exists():
             write_private(REGISTRIES, (folder / REGISTRIES.name).read_bytes())
-        home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        atomic_file.make_directory(home, 0o700)
         shutil.move(folder / "member", home / "store")
+        # The move is a copy if the machine has a disk of its own.
+        atomic_file.sync_tree(home / "store")
+        atomic_file.sync_directory(home)
     finally:
         shutil.rmtree(folder)

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import yaml
 from cryptography import x509
-from steersman import config, xds
+from steersman import atomic_file, config, xds
 from steersman.config import Context
 from steersman.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
 
@@ -104,7 +104,7 @@ def _authority(folder: Path, cluster: str, name: str, now: datetime) -> Authorit
     made = Authority.create(f"{cluster}-{name}", now=now)
     # Write the certificate last. If it is missing after a crash, both files are created again.
     write_private(key, key_pem(made.key))
-    certificate.write_bytes(made.pem())
+    atomic_file.write(certificate, made.pem())
     return made
 
 

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import steersman
+from steersman import atomic_file
 from steersman.config import Context
 from steersman.pki import write_private
 from steersman.server.logs import LEVELS
@@ -244,5 +245,5 @@ def parse(text: str, file: Path) -> MachineSettings:
 
 def write(settings: MachineSettings, file: Path = FILE) -> None:
     """Write the settings of this computer."""
-    file.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+    atomic_file.make_directory(file.parent, 0o755)
     write_private(file, json.dumps(asdict(settings), indent=2).encode())

@@ -6,6 +6,8 @@ import re
 import shutil
 from pathlib import Path
 
+from steersman import atomic_file
+
 from host.subprocesses import CommandFailed, run
 from lab.drivers.driver import DriverError
 
@@ -59,7 +61,7 @@ class Snapshots:
                 old.unlink()
         # Files are replaced: without the state file, the lab would be unknown after an interruption.
         for new in copy.iterdir():
-            new.replace(self._home / new.name)
+            atomic_file.rename(new, self._home / new.name)
         copy.rmdir()
 
     def delete(self, name: str) -> None:
@@ -85,4 +87,4 @@ class Snapshots:
         except CommandFailed:
             shutil.rmtree(fresh)
             raise
-        fresh.rename(target)
+        atomic_file.rename(fresh, target)

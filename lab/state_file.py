@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, fields, replace
 
+from steersman import atomic_file
+
 from lab import network
 from lab.layout import ROOT, Lab
 
@@ -89,11 +91,8 @@ def locked(lab: Lab) -> Iterator[None]:
 
 def write(lab: Lab, settings: LabSettings) -> None:
     """Write the size and settings of a lab."""
-    fresh = lab.state.with_suffix(".new")
-    fresh.write_text(
-        json.dumps({"name": lab.name, "nodes": lab.count, "control_planes": lab.control_planes, **asdict(settings)})
-    )
-    fresh.replace(lab.state)
+    size = {"name": lab.name, "nodes": lab.count, "control_planes": lab.control_planes}
+    atomic_file.write(lab.state, json.dumps(size | asdict(settings)))
 
 
 def read(lab: Lab) -> tuple[Lab, LabSettings] | None:

@@ -9,6 +9,8 @@ import time
 from collections.abc import Collection
 from pathlib import Path
 
+from steersman import atomic_file
+
 from host.membership.store_command import store_command
 from host.progress import Progress
 from host.services import supervisor
@@ -45,7 +47,7 @@ def move(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progres
     _run_only(lab, settings, ())
     old = {control.home / STORE: _free_name(control.home / STORE) for control in lab.controls}
     for folder, kept in old.items():
-        folder.rename(kept)
+        atomic_file.rename(folder, kept)
     try:
         with progress.step(f"writing them to {names[wanted.etcd]}"):
             _run_only(lab, wanted, {STORE})
@@ -55,8 +57,8 @@ def move(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progres
         _run_only(lab, settings, ())
         for folder, kept in old.items():
             if folder.exists():
-                folder.rename(_free_name(folder))
-            kept.rename(folder)
+                atomic_file.rename(folder, _free_name(folder))
+            atomic_file.rename(kept, folder)
         raise
     finally:
         file.unlink()

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import contextlib
 import fcntl
 import os
 from dataclasses import dataclass
 from pathlib import Path
 
 from etcd.log_pb2 import Identity, SnapshotHead
+from steersman import atomic_file
 
 from store.membership import Members
-from store.raft.log.fsync import DataCorrupt, sync_directory
+from store.raft.log.fsync import DataCorrupt
 from store.raft.log.journal import NO_OPERATION, SNAPSHOT_PLACEHOLDER, DurableJournal
 from store.raft.log.snapshot import SnapshotFile
 from store.raft.log.wal import Entry, WriteAheadLog
@@ -70,10 +70,9 @@ class DataDir:
         wal.create(identity)
         wal.close()
         # Sync the parent directories as well, so that the new folders themselves survive a power cut.
-        sync_directory(self._member)
-        sync_directory(self._member.parent)
-        with contextlib.suppress(PermissionError):
-            sync_directory(self._member.parent.parent)
+        atomic_file.sync_directory(self._member)
+        atomic_file.sync_directory(self._member.parent)
+        atomic_file.sync_directory(self._member.parent.parent)
 
     def recover(self) -> Recovery:
         """Load the snapshot, replay the log, and return the result.

@@ -13,6 +13,7 @@ from http.client import HTTPResponse
 from pathlib import Path
 
 import structlog
+from steersman import atomic_file
 
 CHUNK_BYTES = 1 << 20
 
@@ -78,7 +79,8 @@ class BlobCache:
         try:
             with request() as response:
                 download.write(response, digest)
-            download.path.replace(path)
+            # The digest of a cached blob is not checked again, so a power cut must not tear it.
+            atomic_file.publish(download.path, path)
         except Exception as error:
             download.fail(error)
             download.path.unlink(missing_ok=True)

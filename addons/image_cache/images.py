@@ -5,6 +5,8 @@ from __future__ import annotations
 from hashlib import sha256
 from pathlib import Path
 
+from steersman import atomic_file
+
 from addons.image_cache import references
 from addons.image_cache.blobs import Blob, BlobCache
 from addons.image_cache.pushed import PushedImages
@@ -44,7 +46,7 @@ class Images:
             raise
         if not references.is_digest(digest):
             raise NotFound(f"{wanted.registry} did not send the digest of {wanted.path}")
-        known.write_text(digest)
+        atomic_file.write(known, digest, sync=False)
         return digest
 
     def blob(self, wanted: Reference) -> Blob:

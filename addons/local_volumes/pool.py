@@ -12,6 +12,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import IO
 
+from steersman import atomic_file
 from steersman.log import get_logger
 from steersman.server import mounts
 
@@ -61,7 +62,7 @@ class Pool:
         self.root = root
         _check_requirements()
         try:
-            root.mkdir(mode=0o700, parents=True, exist_ok=True)
+            atomic_file.make_directory(root, 0o700)
             self._lock = _lock(root / "lock")
             self.owner = _owner(root) or _new_owner(root)
             self._mount = root / "pool"
@@ -82,7 +83,7 @@ class Pool:
                 file.truncate(wanted)
             fresh.chmod(0o600)
             file_systems.make(XFS, fresh)
-            fresh.rename(image)
+            atomic_file.publish(fresh, image)
             log.info("created the pool of volumes", path=str(image), gigabytes=wanted // GIB)
         elif wanted > present:
             os.truncate(image, wanted)
@@ -135,9 +136,7 @@ def _owner(root: Path) -> str:
 
 
 def _new_owner(root: Path) -> str:
-    fresh = root / "owner.new"
-    fresh.write_text(secrets.token_hex(8))
-    fresh.rename(root / "owner")
+    atomic_file.write(root / "owner", secrets.token_hex(8))
     return _owner(root)
 
 

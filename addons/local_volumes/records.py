@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import fcntl
 import json
-import os
 import re
 import shutil
 from collections.abc import Callable
@@ -12,6 +11,7 @@ from dataclasses import asdict, dataclass, replace
 from hashlib import sha256
 from pathlib import Path
 
+from steersman import atomic_file
 from steersman.log import get_logger
 
 log = get_logger(__name__)
@@ -62,7 +62,7 @@ class Records:
     def __init__(self, folder: Path) -> None:
         """Read the records, and remove what a killed driver left unfinished."""
         self._folder = folder
-        folder.mkdir(mode=0o700, exist_ok=True)
+        atomic_file.make_directory(folder, 0o700)
         self._known: dict[str, Record] = {}
         for path in folder.iterdir():
             if is_id(path.name):
@@ -92,18 +92,17 @@ class Records:
         fresh.mkdir(mode=0o700)
         try:
             fill(fresh / "image")
-            _write(fresh / "record", record)
-            fresh.rename(self._folder / record.id)
+            (fresh / "record").write_text(_encode(record))
+            atomic_file.publish(fresh, self._folder / record.id)
         except BaseException:
             shutil.rmtree(fresh, ignore_errors=True)
             raise
-        _sync(self._folder)
         self._known[record.id] = record
 
     def update(self, identifier: str, **changes: int) -> Record:
         """Change a record, and return it."""
         record = replace(self._known[identifier], **changes)  # type: ignore[arg-type]
-        _write(self._folder / identifier / "record", record)
+        atomic_file.write(self._folder / identifier / "record", _encode(record))
         self._known[identifier] = record
         return record
 
@@ -112,8 +111,7 @@ class Records:
         if self._known.pop(identifier, None) is not None:
             doomed = self._folder / f"{_UNFINISHED}{identifier}"
             shutil.rmtree(doomed, ignore_errors=True)
-            (self._folder / identifier).rename(doomed)
-            _sync(self._folder)
+            atomic_file.rename(self._folder / identifier, doomed)
             shutil.rmtree(doomed)
 
 
@@ -123,19 +121,5 @@ def clone(source: Path, image: Path) -> None:
         fcntl.ioctl(copy, _FICLONE, original.fileno())
 
 
-def _write(path: Path, record: Record) -> None:
-    fresh = path.with_name("record.new")
-    with fresh.open("w") as file:
-        json.dump(asdict(record), file)
-        file.flush()
-        os.fsync(file.fileno())
-    fresh.rename(path)
-    _sync(path.parent)
-
-
-def _sync(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+def _encode(record: Record) -> str:
+    return json.dumps(asdict(record))

@@ -21,6 +21,7 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from steersman import atomic_file
 from steersman.pki import write_private
 
 from host.machine import Machine
@@ -273,12 +274,10 @@ def write_registries(node: Machine, registries: Registries) -> None:
     """Write the mirrors and TLS settings of registries, which a running containerd uses from the next pull on."""
     wanted = hosts_files(registries)
     folder = node.home / "certs.d"
-    folder.mkdir(exist_ok=True)
+    atomic_file.make_directory(folder)
     for name, text in wanted.items():
-        (folder / name).mkdir(exist_ok=True)
-        fresh = folder / name / "hosts.toml.new"
-        fresh.write_text(text)
-        fresh.replace(folder / name / "hosts.toml")
+        atomic_file.make_directory(folder / name)
+        atomic_file.write(folder / name / "hosts.toml", text)
     for old in folder.iterdir():
         if old.name not in wanted:
             shutil.rmtree(old)

@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from steersman import atomic_file
 from steersman.core.v1.pod_pb2 import Pod
 from typing_extensions import override
 
@@ -75,9 +76,9 @@ class PodServices(ServiceManager):
         if inside:
             # The pods never pull their image.
             readiness.import_images(self._machine, Deadline(IMPORT_S))
-        self._manifests.mkdir(mode=0o700, parents=True, exist_ok=True)
+        atomic_file.make_directory(self._manifests, 0o700)
         for name in sorted(self._static() - {each.name for each in inside}):
-            self._file(name).unlink()
+            atomic_file.remove(self._file(name))
             changed.append(name)
         for program in inside:
             command = launcher(program.name) if self._is_self_hosted else program.nice_words(log_level)
@@ -141,7 +142,7 @@ class PodServices(ServiceManager):
     def drop_manifests(self) -> None:
         """Let the node agent end the static pods of the control plane."""
         for name in self._static():
-            self._file(name).unlink()
+            atomic_file.remove(self._file(name))
 
     def wait_for_static_pods(self) -> None:
         """Wait until the static pods without a manifest have ended. Raises CommandFailed."""
@@ -168,7 +169,8 @@ class PodServices(ServiceManager):
     def _handed_over(self) -> set[str]:
         """Return the services that are pods of the cluster, which the node agent starts without a manifest."""
         checkpoints = (self._machine.home / "nodeagent" / "checkpoints").glob("*.pod")
-        return {Pod.FromString(file.read_bytes()).metadata.labels["component"] for file in checkpoints} & INSIDE
+        pods = (Pod.FromString(file.read_bytes()) for file in checkpoints)
+        return {pod.metadata.labels.get("component", "") for pod in pods} & INSIDE
 
     def _state(self, service: str) -> ProgramState:
         _, pid = self._running(service)
@@ -249,6 +251,4 @@ def pod_spec(program: Program, command: list[str], folders: Sequence[Path], writ
 
 
 def _replace(file: Path, pod: dict[str, Any]) -> None:
-    fresh = file.with_name(f".{file.name}.new")
-    fresh.write_text(json.dumps(pod, indent=2))
-    fresh.replace(file)
+    atomic_file.write(file, json.dumps(pod, indent=2))

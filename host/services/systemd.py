@@ -6,6 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+from steersman import atomic_file
 from typing_extensions import override
 
 from host.services.manager import ServiceManager
@@ -97,11 +98,11 @@ class Systemd(ServiceManager):
         for name in gone:
             (self._units / name).unlink()
         for name in changed:
-            _replace(self._units / name, wanted[name])
-        _replace(self._units / TARGET, _TARGET)
+            atomic_file.write(self._units / name, wanted[name])
+        atomic_file.write(self._units / TARGET, _TARGET)
         announce = f"{sys.executable} -m nodeagent.node.shutdown {self._shutdown_file}"
         pods = _PODS.format(services=" ".join(wanted), announce=announce, target=TARGET)
-        _replace(self._units / PODS, pods)
+        atomic_file.write(self._units / PODS, pods)
         run("systemctl", "enable", "--quiet", "--no-reload", TARGET, PODS, *wanted)
         # New units are read without it. It reads all others again, which takes long on slow machines.
         if gone or "yes" in run("systemctl", "show", "--property=NeedDaemonReload", "--value", TARGET, PODS, *wanted):
@@ -148,12 +149,6 @@ class Systemd(ServiceManager):
         if names:
             run("systemctl", "daemon-reload")
             run("systemctl", "reset-failed")
-
-
-def _replace(path: Path, text: str) -> None:
-    fresh = path.with_name(f".{path.name}.new")
-    fresh.write_text(text)
-    fresh.replace(path)
 
 
 def unit(program: Program, log_level: str) -> str:

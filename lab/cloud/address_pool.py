@@ -6,6 +6,8 @@ import json
 from ipaddress import ip_address
 from pathlib import Path
 
+from steersman import atomic_file
+
 from host.load_balancers import Address, Network, choose
 
 
@@ -42,6 +44,5 @@ class AddressPool:
             self._write(taken)
 
     def _write(self, taken: dict[str, Address]) -> None:
-        fresh = self._path.with_suffix(".new")
-        fresh.write_text(json.dumps({name: str(address) for name, address in taken.items()}))
-        fresh.replace(self._path)
+        # It syncs on the event loop, once for each new or deleted load balancer.
+        atomic_file.write(self._path, json.dumps({name: str(address) for name, address in taken.items()}))

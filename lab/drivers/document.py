@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from steersman import atomic_file
 
 # Flags of `steer up` that are off, by the names of the others.
 _OFF = {"offline": "--online", "cloud": "--no-cloud"}
@@ -143,6 +144,4 @@ def _replace(path: Path, after: str, wanted: object) -> None:
         raise DocumentError(
             f"cannot change {path}, because of its form; change it by hand, and run steer lab up {path}"
         )
-    fresh = path.with_name(f".{path.name}.new")
-    fresh.write_text(after)
-    fresh.replace(path)
+    atomic_file.write(path, after)

@@ -7,6 +7,7 @@ import signal
 import sys
 from pathlib import Path
 
+from steersman import atomic_file
 from typing_extensions import override
 
 from host import requirements
@@ -114,4 +115,4 @@ class UmlDriver(VirtualDriver):
             fresh = machine.home / "disk.new"
             fresh.unlink(missing_ok=True)
             kernel.create_disk(fresh, DISK_MIB)
-            fresh.rename(machine.home / "disk")
+            atomic_file.publish(fresh, machine.home / "disk")

@@ -15,6 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
+from steersman import atomic_file
+
 from host.progress import Progress
 from host.subprocesses import CommandFailed, run
 from lab.drivers.driver import DriverError
@@ -142,7 +144,7 @@ def create_overlay(image: Image, disk: Path, size_bytes: int) -> None:
     """Create the disk of a machine, whose file is as large as its changes. Raises CommandFailed."""
     fresh = disk.with_suffix(".new")
     run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "qcow2", "-b", image.disk, fresh, str(size_bytes))
-    fresh.rename(disk)
+    atomic_file.publish(fresh, disk)
 
 
 def _stored(directory: Path, fill: Callable[[Path], None]) -> Image:
@@ -157,8 +159,7 @@ def _stored(directory: Path, fill: Callable[[Path], None]) -> Image:
             fresh.mkdir()
             try:
                 fill(fresh)
-                run("sync", *fresh.iterdir(), timeout_s=BUILD_TIMEOUT_S)
-                fresh.rename(directory)
+                atomic_file.publish(fresh, directory)
             finally:
                 shutil.rmtree(fresh, ignore_errors=True)
     return Image(directory)

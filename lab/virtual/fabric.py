@@ -10,6 +10,8 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+from steersman import atomic_file
+
 from host.machine import Machine
 from host.services.command_lines import APISERVER_PORT
 from host.subprocesses import run
@@ -81,6 +83,9 @@ def write_ssh_config(lab: Lab, machines: Sequence[Machine]) -> Path:
     """Write a key and the configuration with which ssh reaches the machines by their names; return the file."""
     if not (lab.home / "key").exists():
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", lab.name, "-f", lab.home / "key")
+        # Machines accept no other key later.
+        for name in ("key", "key.pub"):
+            atomic_file.sync_tree(lab.home / name)
     hosts = "".join(f"Host {machine.name}\n    HostName {machine.address}\n" for machine in machines)
     namespace = network.NAMESPACES / machines[0].namespace
     file = lab.home / "ssh"

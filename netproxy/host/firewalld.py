@@ -5,10 +5,12 @@ Only firewalld may change its nftables table, and it reads new zones and policie
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from xml.sax.saxutils import quoteattr
 
 import structlog
+from steersman import atomic_file
 
 from netproxy.host import nftables, subprocesses
 from netproxy.host.subprocesses import ProgramError
@@ -71,7 +73,7 @@ class Firewalld:
             # A bridge in another zone is the administrator's choice, and an interface cannot be in two.
             if self._files or not await self._has_zone():
                 for path, text in ((ZONE_FILE, _ZONE.format(bridge=quoteattr(self._bridge))), (POLICY_FILE, _POLICY)):
-                    _write(path, text)
+                    await asyncio.to_thread(_write, path, text)
                 await _reload()
                 log.info("firewalld opened for pods", zone=ZONE, bridge=self._bridge)
         except (ProgramError, OSError) as error:
@@ -98,9 +100,8 @@ def _present_files() -> list[Path]:
 
 def _write(path: Path, text: str) -> None:
     path.parent.mkdir(exist_ok=True)
-    fresh = path.with_suffix(".new")
-    fresh.write_text(text)
-    fresh.replace(path)
+    # An empty file would fail firewalld's next start.
+    atomic_file.write(path, text)
 
 
 async def remove() -> None:

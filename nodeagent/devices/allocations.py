@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 from collections.abc import Collection, Iterable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
 import structlog
 from csi.device_plugin_pb2 import ContainerAllocateResponse
+from steersman import atomic_file
 
 log = structlog.get_logger(__name__)
 
@@ -57,6 +60,8 @@ class Allocations:
         """Read the file. A damaged one is ignored: running containers keep their devices, and new ones may get them."""
         self._file = file
         self._known: list[Allocation] = []
+        # One thread keeps the syncs off the event loop, and the writes in order.
+        self._writer = ThreadPoolExecutor(1, "device-allocations")
         try:
             entries = json.loads(file.read_text()) if file.exists() else []
             self._known = [
@@ -90,17 +95,25 @@ class Allocations:
             for device in each.devices
         ]
 
-    def add(self, allocation: Allocation) -> None:
-        """Record an allocation, durably before the container is created. Raises OSError."""
-        self._replace([*self._known, allocation])
+    async def add(self, allocation: Allocation) -> None:
+        """Record an allocation, and return when it is durable. Raises OSError; then the devices are still free."""
+        try:
+            await asyncio.wrap_future(self._replace([*self._known, allocation]))
+        except BaseException:
+            self._replace([each for each in self._known if each is not allocation])
+            raise
 
     def remove(self, pod_uid: str) -> None:
-        """Forget the allocations of a pod. Raises OSError."""
+        """Forget the allocations of a pod. The file follows in the background; a failure is logged."""
         left = [each for each in self._known if each.pod_uid != pod_uid]
         if len(left) != len(self._known):
             self._replace(left)
 
-    def _replace(self, known: list[Allocation]) -> None:
+    def _replace(self, known: list[Allocation]) -> Future[None]:
+        self._known = known
+        return self._writer.submit(self._write, known)
+
+    def _write(self, known: list[Allocation]) -> None:
         entries = [
             {
                 "pod": each.pod_uid,
@@ -111,7 +124,8 @@ class Allocations:
             }
             for each in known
         ]
-        fresh = self._file.with_name(f".{self._file.name}.new")
-        fresh.write_text(json.dumps(entries, indent=1))
-        fresh.replace(self._file)
-        self._known = known
+        try:
+            atomic_file.write(self._file, json.dumps(entries, indent=1))
+        except OSError as error:
+            log.warning("cannot write the allocations of devices", file=str(self._file), error=str(error))
+            raise

@@ -12,6 +12,7 @@ import grpc
 import structlog
 from csi import device_plugin_pb2
 from csi.device_plugin_pb2 import ContainerAllocateResponse, Empty, RegisterRequest
+from steersman import atomic_file
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.validation import names
@@ -51,7 +52,7 @@ class DeviceManager:
     def __init__(self, folder: Path) -> None:
         """Create it; the sockets of the plugins are in `folder`."""
         self._folder = folder
-        folder.mkdir(mode=0o750, parents=True, exist_ok=True)
+        atomic_file.make_directory(folder, 0o750)
         self._allocations = Allocations(folder / FILE)
         self._plugins: dict[str, DevicePlugin] = {}
         # Two containers may start at once.
@@ -140,16 +141,13 @@ class DeviceManager:
         if chosen is None:
             raise ContainerStartError("CreateContainerError", f"{resource}: requested {count}, available {len(free)}")
         made = Allocation(uid, container.name, resource, chosen, await plugin.allocate(chosen))
-        self._allocations.add(made)
+        await self._allocations.add(made)
         log.info("devices allocated", pod=pod.metadata.name, resource=resource, devices=chosen)
         return made
 
     def release(self, pod_uid: str) -> None:
         """Free the devices of a pod. Idempotent."""
-        try:
-            self._allocations.remove(pod_uid)
-        except OSError as error:
-            log.warning("cannot write the allocations of devices", error=str(error))
+        self._allocations.remove(pod_uid)
 
 
 def _combined(responses: list[ContainerAllocateResponse]) -> ContainerDevices:

@@ -6,10 +6,11 @@ import contextlib
 import fcntl
 import subprocess
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 import structlog
+from steersman import atomic_file
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.heartbeats import FENCE_S, INTERVAL_S, is_fenced, scaled
@@ -106,7 +107,7 @@ class Fence:
             watchdog.write_deadline(self._folder, self._deadline_s())
         if pods != self._pods:
             self._pods = pods
-            watchdog.write_pods(self._folder, sorted(pods))
+            write_pods(self._folder, sorted(pods))
         if pods:
             self._ensure_watchdog()
 
@@ -126,4 +127,9 @@ class Fence:
 
     def disarm(self) -> None:
         """Let the pods run on without an agent, which the control plane knows of."""
-        watchdog.write_pods(self._folder, [])
+        write_pods(self._folder, [])
+
+
+def write_pods(folder: Path, pods: Sequence[Path]) -> None:
+    """Replace the watchdog's list of pods. It counts for this boot only, so it is not synced."""
+    atomic_file.write(folder / watchdog.PODS, "".join(f"{pod}\n" for pod in pods), sync=False)

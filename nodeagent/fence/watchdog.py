@@ -55,13 +55,6 @@ def write_deadline(folder: Path, deadline_s: float) -> None:
         os.close(descriptor)
 
 
-def write_pods(folder: Path, pods: Sequence[Path]) -> None:
-    """Replace the list of watched pods."""
-    fresh = folder / f"{PODS}.new"
-    fresh.write_text("".join(f"{pod}\n" for pod in pods))
-    fresh.replace(folder / PODS)
-
-
 def read(folder: Path) -> Watched | None:
     """Return the state; None without one of this boot."""
     try:

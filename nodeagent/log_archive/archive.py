@@ -17,6 +17,8 @@ from pathlib import Path
 
 import structlog
 import zstandard
+from steersman import atomic_file
+from steersman.atomic_file import UNFINISHED
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 
@@ -25,7 +27,7 @@ from nodeagent.log_archive import retention
 from nodeagent.log_archive.log_files import LABELS
 from nodeagent.log_archive.priority import lower_priority
 from nodeagent.log_archive.retention import ArchivedLog
-from nodeagent.log_archive.stored_log import COMPRESSED, UNFINISHED, compress
+from nodeagent.log_archive.stored_log import COMPRESSED, compress
 from nodeagent.metrics import Metrics
 from nodeagent.paths import NodePaths
 
@@ -62,9 +64,8 @@ class LogArchive:
             if path.exists() and path.read_text() == text:
                 return
             path.parent.mkdir(0o755, parents=True, exist_ok=True)
-            fresh = path.with_name(f"{LABELS}{UNFINISHED}")
-            fresh.write_text(text)
-            fresh.replace(path)
+            # Not synced: every start of a container waits for this, and repairs the file.
+            atomic_file.write(path, text, sync=False)
         except OSError as error:
             log.warning("cannot record labels for log searches", pod=metadata.name, error=str(error))
 

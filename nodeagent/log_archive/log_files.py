@@ -9,9 +9,11 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
 
+from steersman.atomic_file import UNFINISHED
+
 from nodeagent.container_files import open_regular
 from nodeagent.log_archive import split_lines
-from nodeagent.log_archive.stored_log import COMPRESSED, UNFINISHED, StoredLog
+from nodeagent.log_archive.stored_log import COMPRESSED, StoredLog
 
 # File with the labels of a pod, next to its logs.
 LABELS = "labels.json"

@@ -14,11 +14,12 @@ from types import TracebackType
 from typing import BinaryIO, Self
 
 import zstandard
+from steersman import atomic_file
 
 from nodeagent.cri.logs import LINE_BYTES_MAX
 from nodeagent.log_archive import split_lines
 
-COMPRESSED, UNFINISHED = ".zst", ".new"
+COMPRESSED = ".zst"
 LEVEL = 3
 BLOCK_BYTES = 1024 * 1024
 # RFC 8878, section 3.1.2: the magic number of a skippable frame, and the size of its content.
@@ -105,20 +106,13 @@ def compress(path: Path) -> None:
     Raises:
         OSError: the disk is full, for instance. The log is still there.
     """
-    fresh = path.with_name(f"{path.name}{COMPRESSED}{UNFINISHED}")
-    try:
-        with path.open("rb") as source, fresh.open("wb") as target:
-            if parts := b"".join(split_lines.first_parts(source)):
-                target.write(_FRAME.pack(_FRAME_MAGIC, len(parts)) + parts)
-            source.seek(0)
-            zstandard.ZstdCompressor(level=LEVEL, write_checksum=True).copy_stream(source, target)
-            target.flush()
-            # A power cut must not leave an empty file in place of the log.
-            os.fsync(target.fileno())
-            status = os.fstat(source.fileno())
-        os.utime(fresh, ns=(status.st_atime_ns, status.st_mtime_ns))
-        fresh.replace(path.with_name(f"{path.name}{COMPRESSED}"))
-    except BaseException:
-        fresh.unlink(missing_ok=True)
-        raise
+    # Synced: a power cut must not leave an empty file in place of the log.
+    with path.open("rb") as source, atomic_file.writing(path.with_name(f"{path.name}{COMPRESSED}")) as target:
+        if parts := b"".join(split_lines.first_parts(source)):
+            target.write(_FRAME.pack(_FRAME_MAGIC, len(parts)) + parts)
+        source.seek(0)
+        zstandard.ZstdCompressor(level=LEVEL, write_checksum=True).copy_stream(source, target)
+        target.flush()
+        status = os.fstat(source.fileno())
+        os.utime(target.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))
     path.unlink()

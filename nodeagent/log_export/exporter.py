@@ -9,6 +9,7 @@ from pathlib import Path
 
 import structlog
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
+from steersman import atomic_file
 
 from nodeagent.log_archive.log_files import LogFile, LogFiles
 from nodeagent.log_export.log_tail import LogTail, Position
@@ -63,10 +64,10 @@ class Exporter:
         return bool(entries)
 
     def _save(self) -> None:
-        fresh = self._state.with_suffix(".new")
+        positions = {name: tail.resume_at for name, tail in self._tails.items()}
         try:
-            fresh.write_text(json.dumps({name: tail.resume_at for name, tail in self._tails.items()}))
-            fresh.replace(self._state)
+            # Not synced: it changes with every batch, and without it lines are only sent twice.
+            atomic_file.write(self._state, json.dumps(positions), sync=False)
         except OSError as error:
             # Only a restart needs it, and sends lines again then.
             log.warning("cannot record which log lines were exported", error=str(error))

@@ -11,6 +11,8 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from steersman import atomic_file
+
 CNI_VERSION = "0.4.0"
 FILE_NAME = "10-steersman.conflist"
 NETWORK_NAME = "steersman"
@@ -81,8 +83,6 @@ def write(folder: Path, text: str) -> bool:
     if path.exists() and path.read_text() == text:
         return False
     folder.mkdir(parents=True, exist_ok=True)
-    # Use another suffix for the new file until it is complete, because containerd reads all files with known ones.
-    fresh = folder / f".{FILE_NAME}.new"
-    fresh.write_text(text)
-    fresh.rename(path)
+    # Not synced: the agent writes it again at its start if it differs.
+    atomic_file.write(path, text, sync=False)
     return True

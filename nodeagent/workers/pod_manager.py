@@ -147,6 +147,7 @@ class PodManager:
             _, late = await asyncio.wait(starts, timeout=timeout_s)
             for task in late:
                 task.cancel()
+        await self._checkpoints.flush()
 
     def objects_changed(self, uid: str) -> None:
         """Wake the worker of a pod whose objects changed."""

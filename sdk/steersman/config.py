@@ -30,6 +30,8 @@ from typing import Any
 
 import yaml
 
+from steersman import atomic_file
+
 ENVIRONMENT = "STEERCONFIG"
 DEFAULT = Path("~/.steer/config")
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -229,14 +231,9 @@ def remove(path: Path, name: str) -> None:
 
 
 def write(path: Path, document: dict[str, Any]) -> None:
-    """Replace a file atomically; only its owner can read it."""
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    fresh = path.with_name(f".{path.name}.new")
-    fresh.unlink(missing_ok=True)
-    descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        yaml.safe_dump(document, file, sort_keys=False)
-    fresh.replace(path)
+    """Replace a file atomically and durably; only its owner can read it."""
+    atomic_file.make_directory(path.parent, 0o700)
+    atomic_file.write(path, yaml.safe_dump(document, sort_keys=False), mode=atomic_file.PRIVATE)
 
 
 def resolve(source: Context | Path | str | None, context: str | None = None) -> Context:

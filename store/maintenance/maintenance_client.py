@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import os
 import threading
 from collections.abc import Generator, Iterator
 from pathlib import Path
@@ -31,8 +30,9 @@ from etcd.rpc_pb2 import (
     WatchResponse,
 )
 from google.protobuf.message import Message
+from steersman import atomic_file
 
-from store.raft.log.fsync import DataCorrupt, sync_directory
+from store.raft.log.fsync import DataCorrupt
 
 _OPTIONS = [("grpc.max_receive_message_length", -1)]
 TIMEOUT_S = 10.0
@@ -62,26 +62,17 @@ def save(member: grpc.Channel, path: Path) -> int:
         request_serializer=_serialize,
         response_deserializer=SnapshotResponse.FromString,
     )
-    unfinished = path.with_name(f"{path.name}.part")
-    descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            digest = hashlib.sha256()
-            last = b""
-            size = 0
-            for response in call(SnapshotRequest()):
-                digest.update(last)
-                last = response.blob
-                size += len(last)
-                file.write(last)
-            if digest.digest() != last:
-                raise DataCorrupt(path, size, "the received data does not match its SHA-256")
-            file.flush()
-            os.fsync(file.fileno())
-        unfinished.rename(path)
-        sync_directory(path.absolute().parent)
-    finally:
-        unfinished.unlink(missing_ok=True)
+    with atomic_file.writing(path, mode=atomic_file.PRIVATE) as file:
+        digest = hashlib.sha256()
+        last = b""
+        size = 0
+        for response in call(SnapshotRequest()):
+            digest.update(last)
+            last = response.blob
+            size += len(last)
+            file.write(last)
+        if digest.digest() != last:
+            raise DataCorrupt(path, size, "the received data does not match its SHA-256")
     return size
 
 

@@ -11,7 +11,6 @@ revision is told that it is too old, and reads everything again; it never takes 
 from __future__ import annotations
 
 import hashlib
-import os
 import struct
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -31,8 +30,9 @@ from etcd.rpc_pb2 import (
     RangeResponse,
 )
 from google.protobuf.message import Message
+from steersman import atomic_file
 
-from store.raft.log.fsync import DataCorrupt, sync_directory
+from store.raft.log.fsync import DataCorrupt
 
 MAGIC = b"steersman store export 1\n"
 ALL = b"\0"
@@ -71,28 +71,20 @@ def export(member: grpc.Channel, path: Path) -> int:
     read = _call(member, "Range", RangeResponse)
     start = read(RangeRequest(key=ALL, range_end=ALL, count_only=True), timeout=TIMEOUT_S)
     revision, count = start.header.revision, start.count
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            digest = hashlib.sha256()
+    with atomic_file.writing(path, mode=atomic_file.PRIVATE, replace=False) as file:
+        digest = hashlib.sha256()
 
-            def write(data: bytes) -> None:
-                digest.update(data)
-                file.write(data)
+        def write(data: bytes) -> None:
+            digest.update(data)
+            file.write(data)
 
-            write(MAGIC + _HEAD.pack(revision, count))
-            for pair in _pairs(read, revision):
-                if pair.lease:
-                    raise TransferRefused(f"the key {pair.key!r} has a lease, which cannot be moved")
-                data = KeyValue(key=pair.key, value=pair.value).SerializeToString()
-                write(_LENGTH.pack(len(data)) + data)
-            file.write(digest.digest())
-            file.flush()
-            os.fsync(file.fileno())
-    except BaseException:
-        path.unlink()
-        raise
-    sync_directory(path.absolute().parent)
+        write(MAGIC + _HEAD.pack(revision, count))
+        for pair in _pairs(read, revision):
+            if pair.lease:
+                raise TransferRefused(f"the key {pair.key!r} has a lease, which cannot be moved")
+            data = KeyValue(key=pair.key, value=pair.value).SerializeToString()
+            write(_LENGTH.pack(len(data)) + data)
+        file.write(digest.digest())
     return int(count)
 
 

@@ -22,11 +22,12 @@ from etcd.peer_pb2 import (
     SnapshotReply,
     Welcome,
 )
+from steersman import atomic_file
 
 from store.errors import OtherCluster, StoreError
 from store.lease.lessor import Lessor
 from store.raft.log import snapshot
-from store.raft.log.fsync import DataCorrupt, sync_directory, write_all
+from store.raft.log.fsync import DataCorrupt, write_all
 from store.raft.log.snapshot import SnapshotFile
 from store.raft.peers import REMOVED, SERVICE, PeerNetwork
 from store.raft.raft_proposer import RaftProposer
@@ -163,8 +164,7 @@ class PeerServicer:
                 done.set_result(node.raftCommitIndex if term == node.raftCurrentTerm else 0)
                 return
             # Rename the snapshot before the log is truncated to begin behind it.
-            incoming.rename(self._file.path)
-            sync_directory(self._file.path.parent)
+            atomic_file.rename(incoming, self._file.path)
             self._proposer.install_snapshot(head, state_machine)
             self._on_snapshot_installed(head.index)
             log.info("installed snapshot from leader", index=head.index, revision=head.revision)

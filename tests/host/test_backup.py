@@ -76,7 +76,7 @@ def test_keys_of_another_authority_are_refused(
 def test_the_keys_are_not_written_to_a_file_that_somebody_prepared(parts: dict[str, Path], tmp_path: Path) -> None:
     file, stolen = tmp_path / "monday.backup", tmp_path / "stolen"
     stolen.touch(0o666)
-    (tmp_path / "monday.backup.part").symlink_to(stolen)
+    (tmp_path / ".monday.backup.new").symlink_to(stolen)
     archive.write(file, parts, lambda _: None)
     assert stolen.read_bytes() == b"" and not file.is_symlink()
     assert file.stat().st_mode & 0o077 == 0

@@ -16,7 +16,7 @@ from steersman.core.v1 import Pod
 from steersman.rules.heartbeats import FAILOVER, FENCE_S, FENCED
 
 from nodeagent.fence import watchdog
-from nodeagent.fence.fence import Fence
+from nodeagent.fence.fence import Fence, write_pods
 from nodeagent.pod.status import Rejection
 
 
@@ -41,7 +41,7 @@ def uptime(monkeypatch: pytest.MonkeyPatch) -> Uptime:
 def folder(tmp_path: Path) -> Iterator[Path]:
     """The directory of the watchdog's files; its process ends with the test."""
     yield tmp_path
-    watchdog.write_pods(tmp_path, [])
+    write_pods(tmp_path, [])
     with (tmp_path / watchdog.LOCK).open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
 

@@ -97,7 +97,7 @@ async def test_lines_wait_for_a_collector_that_is_away(collected: Collected) -> 
 
 
 async def test_lines_are_sent_once_while_the_disk_is_full(collected: Collected) -> None:
-    collected.state.with_suffix(".new").mkdir()
+    collected.state.with_name(f".{collected.state.name}.new").mkdir()
     pod = collected.node.pod("web")
     collected.node.write(pod, "one")
     assert await collected.new_lines() == ["one"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from steersman import atomic_file
 from steersman.config import Context
 
 
@@ -30,7 +31,5 @@ def _file_of(value: Path | bytes | None, path: Path) -> Path | None:
     if value is None or isinstance(value, Path):
         return value and value.absolute()
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    # Readable by the user only, before it has content.
-    path.touch(mode=0o600)
-    path.write_bytes(value)
+    atomic_file.write(path, value, mode=atomic_file.PRIVATE)
     return path.absolute()

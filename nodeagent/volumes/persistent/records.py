@@ -9,6 +9,7 @@ from hashlib import sha256
 from pathlib import Path
 
 import structlog
+from steersman import atomic_file
 
 from nodeagent.paths import NodePaths
 
@@ -52,11 +53,9 @@ class VolumeRecord:
 
 
 def write(folder: Path, record: VolumeRecord) -> None:
-    """Write a record. Raises OSError."""
-    folder.mkdir(mode=0o750, parents=True, exist_ok=True)
-    fresh = folder / f"{_RECORD}.new"
-    fresh.write_text(json.dumps(asdict(record)))
-    fresh.rename(folder / _RECORD)
+    """Write a record durably. Raises OSError."""
+    atomic_file.make_directory(folder, 0o750)
+    atomic_file.write(folder / _RECORD, json.dumps(asdict(record)))
 
 
 def read(folder: Path) -> VolumeRecord | None:
@@ -81,8 +80,10 @@ def remove(folder: Path, mount: str) -> None:
         target.rmdir()
     elif target.exists() and target.stat().st_size == 0:
         target.unlink()
+    # The leftover of an earlier release.
     (folder / f"{_RECORD}.new").unlink(missing_ok=True)
-    (folder / _RECORD).unlink(missing_ok=True)
+    # A record that returns after a power cut only repeats the unmount.
+    atomic_file.remove(folder / _RECORD, sync=False)
     if folder.is_dir():
         folder.rmdir()
 

@@ -58,6 +58,7 @@ class ApiserverAddresses:
         log.info("new apiservers", addresses=added)
         if self._path is not None:
             try:
+                # It syncs on the event loop, once for each new apiserver.
                 config.save(self._path, self._context)
             except (OSError, config.ConfigError) as error:
                 log.warning("cannot note new apiservers", file=str(self._path), error=str(error))

@@ -1,4 +1,4 @@
-"""File operations that survive a power cut."""
+"""Complete writes, and the error for files that are corrupt."""
 
 from __future__ import annotations
 
@@ -24,15 +24,6 @@ class DataCorrupt(Exception):
         self.path = path
         self.offset = offset
         self.reason = reason
-
-
-def sync_directory(path: Path) -> None:
-    """Make renames and removals in the directory durable."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def write_all(descriptor: int, data: bytes) -> None:

@@ -13,12 +13,13 @@ from etcd.log_pb2 import LeaseRecord, SnapshotHead, SnapshotTail, SnapshotVersio
 from etcd.rpc_pb2 import AlarmMember
 from google.protobuf.message import DecodeError
 from google.protobuf.unknown_fields import UnknownFieldSet
+from steersman import atomic_file
 
 from store.lease.table import Lease
 from store.membership import Members
 from store.mvcc.keyspace import Keyspace
 from store.mvcc.version import Version
-from store.raft.log.fsync import DataCorrupt, sync_directory, write_all
+from store.raft.log.fsync import DataCorrupt, write_all
 from store.raft.log.record import SECTOR_BYTES, Corruption, Record, encode_record, read_records
 from store.state_machine import StateMachine
 
@@ -101,8 +102,7 @@ class SnapshotFile:
         """Sync the new file and replace the current one with it. Raises OSError."""
         os.fsync(descriptor)
         os.close(descriptor)
-        self._unfinished.rename(self.path)
-        sync_directory(self.path.parent)
+        atomic_file.rename(self._unfinished, self.path)
 
     def abort_write(self, descriptor: int) -> None:
         """Delete the new file."""

@@ -13,8 +13,9 @@ from pathlib import Path
 
 from etcd.log_pb2 import Frame, HardState, Identity
 from google.protobuf.message import DecodeError
+from steersman import atomic_file
 
-from store.raft.log.fsync import DataCorrupt, sync_directory, write_all
+from store.raft.log.fsync import DataCorrupt, write_all
 from store.raft.log.record import Corruption, encode_record, read_records
 
 SEGMENT_BYTES = 16 * 1024 * 1024
@@ -94,7 +95,7 @@ class WriteAheadLog:
         self._folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         self.identity = identity
         self._open_segment(1)
-        sync_directory(self._folder.parent)
+        atomic_file.sync_directory(self._folder.parent)
 
     def recover(self) -> RecoveredLog:
         """Read the log, truncate a torn tail, and open it for appending.
@@ -194,8 +195,7 @@ class WriteAheadLog:
         self._size = 0
         self._write(Frame(identity=self.identity, state=self.state))
         try:
-            unfinished.rename(path)
-            sync_directory(self._folder)
+            atomic_file.rename(unfinished, path)
         except OSError:
             self._broken = True
             raise
@@ -211,7 +211,7 @@ class WriteAheadLog:
             self._segments.pop(0).path.unlink()
             removed = True
         if removed:
-            sync_directory(self._folder)
+            atomic_file.sync_directory(self._folder)
 
     def size(self) -> int:
         """Return the size on the disk."""

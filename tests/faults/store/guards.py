@@ -107,9 +107,8 @@ GUARDS = [
         "2",
         "the name of a new log file is synced",
         "raft/log/wal.py",
-        """            unfinished.rename(path)
-            sync_directory(self._folder)""",
-        "            unfinished.rename(path)",
+        "atomic_file.rename(unfinished, path)",
+        "unfinished.replace(path)",
         (f"{WAL}::test_files_and_frames_are_synced_before_they_are_used",),
     ),
     Guard(

@@ -207,7 +207,7 @@ class Steps:
         self.done: list[str] = []
         monkeypatch.setattr(os, "fsync", self._noting("sync {}", os.fsync))
         monkeypatch.setattr(WriteAheadLog.__init__, "__defaults__", (self._noting("sync {}", os.fdatasync),))
-        monkeypatch.setattr(os, "rename", self._noting("name {}", os.rename))
+        monkeypatch.setattr(os, "replace", self._noting("name {}", os.replace))
 
     def _noting(self, text: str, call: Any) -> Any:
         def noted(what: int | Path, *rest: Path) -> None:
