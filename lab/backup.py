@@ -71,7 +71,7 @@ def describe(file: Path) -> tuple[Lab, LabSettings]:
         OSError: the file cannot be read.
     """
     try:
-        return state_file.parse(archive.first_part(file, FIRST))
+        return state_file.parse(archive.first_part(file, FIRST), file)
     except ValueError as error:
         raise BackupError(f"{file}: its first part is no {FIRST}: {error}") from error
 

@@ -6,9 +6,10 @@ import re
 import shutil
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from host.subprocesses import CommandFailed, run
+from lab import state_file
 from lab.drivers.driver import DriverError
 
 _NAME = re.compile(r"[A-Za-z0-9][-\w.]{0,62}", re.ASCII)
@@ -45,9 +46,12 @@ class Snapshots:
 
         Raises:
             DriverError: there is no such snapshot.
+            UnsupportedFormat: a newer release has saved it.
             CommandFailed: the files could not be copied. Then the lab has its old ones.
         """
         self._check(name)
+        state_file.format_version(self._folder / name / "lab.json")
+        formats.check_directory(self._folder / name, formats.VIRTUAL_LAB)
         copy = self._folder / ".restored"
         shutil.rmtree(copy, ignore_errors=True)
         self._copy(list((self._folder / name).iterdir()), copy)

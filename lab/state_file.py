@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import fcntl
 import json
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, fields, replace
+from pathlib import Path
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from lab import network
 from lab.layout import ROOT, Lab
+
+VERSION_KEY = "format_version"
+# Such labs had no way out, no cloud provider and no registry.
+_SETTINGS_OF_VERSION_0 = {"offline": True, "cloud": False, "registry_port": 0}
 
 
 @dataclass(frozen=True)
@@ -92,26 +98,70 @@ def locked(lab: Lab) -> Iterator[None]:
 def write(lab: Lab, settings: LabSettings) -> None:
     """Write the size and settings of a lab."""
     size = {"name": lab.name, "nodes": lab.count, "control_planes": lab.control_planes}
-    atomic_file.write(lab.state, json.dumps(size | asdict(settings)))
+    atomic_file.write(lab.state, json.dumps({VERSION_KEY: formats.LAB_STATE.version, **size, **asdict(settings)}))
 
 
 def read(lab: Lab) -> tuple[Lab, LabSettings] | None:
-    """Return the recorded lab with this name; None if there is none."""
+    """Return the recorded lab with this name; None if there is none.
+
+    Raises:
+        UnsupportedFormat: a newer release has written it.
+    """
     try:
-        recorded, settings = parse(lab.state.read_text())
+        recorded, settings = parse(lab.state.read_text(), lab.state)
+        if format_version(lab.state) == 0:
+            settings = _with_flags_of_version_0(lab, settings)
         return replace(recorded, name=lab.name, base=lab.base), settings
     except (OSError, ValueError):
         return None
 
 
-def parse(text: str) -> tuple[Lab, LabSettings]:
-    """Return the lab and the settings in a state file.
+def _with_flags_of_version_0(lab: Lab, settings: LabSettings) -> LabSettings:
+    """Add the settings that version 0 recorded only in the command lines of its services."""
+    try:
+        commands = lab.control.supervisor_config.read_text()
+    except FileNotFoundError:
+        return settings
+    grace = re.search(r" --node-monitor-grace-period=(\S+)", commands)
+    level = re.search(r" -m apiserver .* --log-level=(\w+)", commands)
+    return replace(
+        settings,
+        etcd=" -m store " not in commands and "[program:store]" in commands,
+        node_grace_s=float(grace[1]) if grace else settings.node_grace_s,
+        log_level=level[1] if level else settings.log_level,
+    )
+
+
+def format_version(file: Path) -> int | None:
+    """Return the format version of a state file; None if it is missing or damaged. `write` makes it the current one.
+
+    Raises:
+        UnsupportedFormat: a newer release has written it.
+    """
+    try:
+        return _check_version(json.loads(file.read_text()), file)
+    except (OSError, ValueError):
+        return None
+
+
+def _check_version(content: object, where: Path | str) -> int:
+    if not isinstance(content, dict):
+        raise ValueError("not an object")
+    # Only version 0 has this key.
+    return formats.LAB_STATE.check(content.get(VERSION_KEY), where, unmarked=0 if "complete" in content else 1)
+
+
+def parse(text: str, where: Path | str = "lab.json") -> tuple[Lab, LabSettings]:
+    """Return the lab and the settings in a state file of this release or an earlier one; `where` names it.
 
     Raises:
         ValueError: it is damaged.
+        UnsupportedFormat: a newer release has written it.
     """
     try:
         content = json.loads(text)
+        if _check_version(content, where) == 0:
+            content |= _SETTINGS_OF_VERSION_0
         known = {field.name: content[field.name] for field in fields(LabSettings) if field.name in content}
         known["addons"] = tuple(map(str, known.get("addons", ())))
         # A lab from before this setting keeps its mode.

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from steersman import atomic_file, errors
 from steersman import config as client_config
-from steersman import errors
 from steersman.client import Api, connect
 from steersman.clock import from_timestamp
 from steersman.controller.informer import Informer
@@ -132,7 +132,7 @@ def _lay_out(lab: Lab, settings: LabSettings) -> tuple[set[str], dict[str, list[
         The names of the machines without a link, and by machine the services whose configuration files have changed.
     """
     reconfigured: dict[str, list[str]] = {machine.name: [] for machine in lab.machines}
-    lab.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+    atomic_file.make_directory(lab.home, 0o700)
     state_file.write(lab, settings)
     cut_off = network.ensure(lab)
     if settings.dual_stack:

@@ -117,6 +117,7 @@ def describe_error(error: BaseException) -> tuple[list[str], int]:
     import click
     from steersman.config import ConfigError
     from steersman.errors import ApiError
+    from steersman.formats import UnsupportedFormat
     from steersman.kinds import UnknownKindError
     from steersman.manifests.files import ManifestError
     from steersman.selectors import SelectorError
@@ -130,6 +131,8 @@ def describe_error(error: BaseException) -> tuple[list[str], int]:
         return [f"{place}: {what}" if place else what for place, what in error.problems], FAILED
     if isinstance(error, CommandError):
         return [str(error)], error.code
+    if isinstance(error, UnsupportedFormat):
+        return [str(error)], FAILED
     if isinstance(error, (ConfigError, TLSFileError, UnknownTransportError)):
         return [" ".join(str(error).split())], UNREACHABLE
     if isinstance(error, UnknownKindError):

@@ -18,6 +18,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import ClassVar
 
+from steersman import atomic_file, formats
 from steersman import config as client_config
 from steersman.client import connect
 from steersman.pki import write_private
@@ -55,9 +56,17 @@ def file_of(name: str) -> Path:
 
 
 def recorded(name: str) -> Description | None:
-    """Return the lab of virtual machines with a name; None if there is none. Raises DocumentError."""
+    """Return the lab of virtual machines with a name; None if there is none.
+
+    Raises:
+        DocumentError: its file is damaged.
+        UnsupportedFormat: a newer release has written it.
+    """
     file = file_of(name)
-    return description.parse(document.load(file), file) if os.access(file, os.F_OK) else None
+    if not os.access(file, os.F_OK):
+        return None
+    formats.check_directory(file.parent, formats.VIRTUAL_LAB)
+    return description.parse(document.load(file), file)
 
 
 class VirtualDriver(LocalDriver, RemoteDriver):
@@ -190,7 +199,8 @@ class VirtualDriver(LocalDriver, RemoteDriver):
 
     def _record(self) -> None:
         """Write the file of the lab."""
-        self._lab.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        atomic_file.make_directory(self._lab.home, 0o700)
+        formats.mark_directory(self._lab.home, formats.VIRTUAL_LAB)
         write_private(file_of(self.name), self.describe().encode())
 
     def _boot(self, chosen: Sequence[Machine]) -> list[str]:

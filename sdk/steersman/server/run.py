@@ -27,6 +27,7 @@ def run(main: Callable[[asyncio.Event], Awaitable[None]]) -> None:
     # Not from the server, which needs packages that programs with the SDK alone do not have.
     from grpcwire.server.listener import BindError
 
+    from steersman.formats import UnsupportedFormat
     from steersman.server.tls import TLSFileError
     from steersman.transport import UnknownTransportError
 
@@ -48,6 +49,6 @@ def run(main: Callable[[asyncio.Event], Awaitable[None]]) -> None:
 
     try:
         asyncio.run(supervise())
-    except (StartError, BindError, TLSFileError, UnknownTransportError) as error:
+    except (StartError, BindError, TLSFileError, UnknownTransportError, UnsupportedFormat) as error:
         print(f"error: {error}", file=sys.stderr)  # noqa: T201
         raise SystemExit(1) from None
