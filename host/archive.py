@@ -11,12 +11,14 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from host.membership.store_command import STEER_STORE, store_command
 from host.subprocesses import run
 
 SNAPSHOT_TIMEOUT_S = 600.0
+# The version is a comment in the archive's global header, which tar and earlier releases skip.
+VERSION_PREFIX = "steersman backup "
 
 
 class BackupError(Exception):
@@ -40,7 +42,8 @@ def write(file: Path, parts: Mapping[str, Path], check: Callable[[Path], object]
         raise FileNotFoundError(f"{file.parent} is not a directory")
     # It contains the keys of the cluster.
     with atomic_file.writing(file, mode=atomic_file.PRIVATE, replace=False) as output:
-        with tarfile.open(fileobj=output, mode="w:gz", compresslevel=3) as archive:
+        header = {"comment": f"{VERSION_PREFIX}{formats.BACKUP.version}"}
+        with tarfile.open(fileobj=output, mode="w:gz", compresslevel=3, pax_headers=header) as archive:
             for name, path in parts.items():
                 archive.add(path, name)
         output.flush()
@@ -53,6 +56,9 @@ def _reading(file: Path) -> Iterator[tarfile.TarFile]:
     """Open a backup. All of it is read in the end, so that its checksum is checked."""
     try:
         with gzip.open(file) as content, tarfile.open(fileobj=content, mode="r:") as archive:
+            comment = archive.pax_headers.get("comment", "")
+            version = comment.removeprefix(VERSION_PREFIX) if comment.startswith(VERSION_PREFIX) else None
+            formats.BACKUP.check(version, file)
             yield archive
             while content.read(1 << 20):
                 pass
@@ -65,6 +71,7 @@ def first_part(file: Path, name: str) -> str:
 
     Raises:
         BackupError: the file is no backup, or damaged.
+        UnsupportedFormat: a newer release has written it.
         OSError: the file cannot be read.
     """
     with _reading(file) as archive:
@@ -83,6 +90,7 @@ def extract(file: Path, names: re.Pattern[str], folder: Path) -> None:
 
     Raises:
         BackupError: the file is no backup, damaged, or has other parts.
+        UnsupportedFormat: a newer release has written it.
         OSError: a file cannot be read or written.
     """
     with _reading(file) as archive:

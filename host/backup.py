@@ -24,7 +24,7 @@ from host.archive import BackupError
 from host.certificates import CLUSTER_AUTHORITY, STORE_AUTHORITY
 from host.membership.shared_keys import FILES
 from host.services.command_lines import initial_cluster
-from host.settings import FILE, PKI, REGISTRIES, RESTORING, ClusterSettings, MachineSettings
+from host.settings import FILE, PKI, REGISTRIES, RESTORING, ClusterSettings, MachineSettings, check_format
 from host.subprocesses import CommandFailed
 
 STORE = "store"
@@ -81,10 +81,13 @@ def describe(file: Path) -> ClusterSettings:
 
     Raises:
         BackupError: the file is no backup of such a cluster, or damaged.
+        UnsupportedFormat: a newer release has written it.
         OSError: the file cannot be read.
     """
     try:
-        return ClusterSettings.parse(json.dumps(json.loads(archive.first_part(file, FILE.name))["cluster"]))
+        content = json.loads(archive.first_part(file, FILE.name))
+        check_format(content, file)
+        return ClusterSettings.parse(json.dumps(content["cluster"]))
     except (ValueError, KeyError, TypeError) as error:
         raise BackupError(f"{file} is not a backup of a cluster made by steer init") from error
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from steersman import config, errors
 from steersman.client import connect
 from steersman.config import ConfigError
+from steersman.formats import UnsupportedFormat
 
 from host import settings, startup
 from host.membership.store_members import StoreMembers
@@ -77,11 +78,13 @@ def stop(chosen: MachineSettings | None) -> None:
     """
     machine = (chosen or MachineSettings("", "127.0.0.1")).machine
     services = manager.of_computer(machine, SHUTDOWN) if chosen is None else startup.service_manager(chosen)
-    if chosen is not None and any(state.pid for state in services.states()):
-        # The node agent would start the containers again.
-        runtime = [program for program in command_lines.node(chosen.node) if program.name == "containerd"]
-        services.apply(runtime, log_level=chosen.cluster.log_level)
-        _delete_containers(machine.containerd_socket)
+    # Files of a newer release do not prevent a reset.
+    with suppress(UnsupportedFormat):
+        if chosen is not None and any(state.pid for state in services.states()):
+            # The node agent would start the containers again.
+            runtime = [program for program in command_lines.node(chosen.node) if program.name == "containerd"]
+            services.apply(runtime, log_level=chosen.cluster.log_level)
+            _delete_containers(machine.containerd_socket)
     services.remove()
 
 
@@ -151,8 +154,8 @@ def has_remains() -> bool:
 
 
 def read_settings() -> MachineSettings | None:
-    """Return the settings of this computer; None also if they are damaged, because reset has to work then."""
+    """Return the settings of this computer; None even if they are damaged or too new: reset has to work then."""
     try:
         return settings.read()
-    except settings.SettingsError:
+    except (settings.SettingsError, UnsupportedFormat):
         return None

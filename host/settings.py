@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import steersman
-from steersman import atomic_file
+from steersman import atomic_file, formats
 from steersman.config import Context
 from steersman.pki import write_private
 from steersman.server.logs import LEVELS
@@ -38,6 +38,7 @@ RESTORING = HOME.with_name("restoring")
 SOCKETS = Path("/run/steersman")
 # The service manager creates it when the computer shuts down, and waits until the node agent has ended the pods.
 SHUTDOWN = SOCKETS / "shutdown"
+VERSION_KEY = "format_version"
 PROXY_MODES = ("auto", "iptables", "ipvs", "nftables")
 RUN_MODES = ("services", "static-pods", "self-hosted")
 # The longest name of a CA is this one with "-store-ca", and has at most 64 characters.
@@ -217,6 +218,7 @@ def read(file: Path = FILE) -> MachineSettings | None:
 
     Raises:
         SettingsError: they are damaged.
+        UnsupportedFormat: a newer release has written them.
         OSError: they cannot be read.
     """
     try:
@@ -225,14 +227,23 @@ def read(file: Path = FILE) -> MachineSettings | None:
         return None
 
 
+def check_format(content: object, file: Path) -> None:
+    """Raise UnsupportedFormat if a newer release has written the content of a file of settings."""
+    if isinstance(content, dict):
+        formats.MACHINE_SETTINGS.check(content.get(VERSION_KEY), file)
+
+
 def parse(text: str, file: Path) -> MachineSettings:
     """Return the settings in a file's text.
 
     Raises:
         SettingsError: they are damaged.
+        UnsupportedFormat: a newer release has written them.
     """
     try:
-        known = _known(MachineSettings, json.loads(text))
+        content = json.loads(text)
+        check_format(content, file)
+        known = _known(MachineSettings, content)
         cluster = ClusterSettings(**_known(ClusterSettings, known.get("cluster", {})))
         made = MachineSettings(**{**known, "cluster": cluster, "apiservers": tuple(known.get("apiservers", ()))})
         IPv4Address(made.address)
@@ -246,4 +257,5 @@ def parse(text: str, file: Path) -> MachineSettings:
 def write(settings: MachineSettings, file: Path = FILE) -> None:
     """Write the settings of this computer."""
     atomic_file.make_directory(file.parent, 0o755)
-    write_private(file, json.dumps(asdict(settings), indent=2).encode())
+    content = {VERSION_KEY: formats.MACHINE_SETTINGS.version, **asdict(settings)}
+    write_private(file, json.dumps(content, indent=2).encode())

@@ -68,6 +68,7 @@ def describe(file: Path) -> tuple[Lab, LabSettings]:
 
     Raises:
         BackupError: the file is no backup, or damaged.
+        UnsupportedFormat: a newer release has written it.
         OSError: the file cannot be read.
     """
     try:

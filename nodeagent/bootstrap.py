@@ -7,11 +7,13 @@ import fcntl
 import json
 import os
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
 import structlog
+from steersman import atomic_file, formats
 from steersman.client import Api, connect
 from steersman.clock import Clock, RealClock
 from steersman.config import ConfigError, Context, load
@@ -103,18 +105,31 @@ CSI_CALLERS = CallerRule(CALLERS.users | {"system:kube-controller-manager"}, CAL
 DRAIN_S = 2.0
 # The apiserver of a standalone node: calls to it fail at once.
 NOWHERE = Context("standalone", "unix:/nonexistent/apiserver.sock")
+FORMATS = (
+    formats.CHECKPOINTS,
+    formats.DEVICE_ALLOCATIONS,
+    formats.LOG_ARCHIVE,
+    formats.LOG_EXPORT_POSITIONS,
+    formats.VOLUME_RECORDS,
+)
 
 
 def lock_root(folders: NodePaths) -> IO[str]:
-    """Lock the root directory for the lifetime of this process.
+    """Lock the root directory for the lifetime of this process, and check the formats of its files.
+
+    An agent does not start on newer files: it would take them for damaged, and delete or unmount what they record.
 
     Raises:
         StartError: another agent uses it, or it cannot be written to.
+        UnsupportedFormat: a newer release has used it.
     """
     try:
-        folders.root.mkdir(mode=0o750, parents=True, exist_ok=True)
-        file = folders.lock.open("a")
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        atomic_file.make_directory(folders.root, 0o750)
+        with ExitStack() as on_failure:
+            file = on_failure.enter_context(folders.lock.open("a"))
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            formats.mark_directory(folders.root, *FORMATS)
+            on_failure.pop_all()
     except BlockingIOError as error:
         raise StartError(f"another nodeagent uses {folders.root}") from error
     except OSError as error:

@@ -16,6 +16,7 @@ import structlog
 from etcd.log_pb2 import Identity, MemberAttributes
 from etcd.rpc_pb2 import Member
 from prometheus_client import CollectorRegistry
+from steersman.formats import UnsupportedFormat
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
@@ -289,7 +290,7 @@ async def open_store(config: StoreConfig) -> Store:
             config.check_initial()
             directory.create(await new_identity(config))
         recovery = directory.recover()
-    except (StoreConfigError, DataCorrupt, OSError) as error:
+    except (StoreConfigError, DataCorrupt, UnsupportedFormat, OSError) as error:
         directory.close()
         raise StartError(str(error)) from error
     except StartError:

@@ -79,14 +79,17 @@ class DataDir:
 
         Raises:
             DataCorrupt: a file is corrupt.
+            UnsupportedFormat: a newer release has written a file. Nothing was changed.
             OSError: a file cannot be read or written.
         """
         snapshot = SnapshotFile(self._member)
+        # Before the log, whose recovery changes files.
+        loaded = snapshot.load() if snapshot.exists() else None
         wal = WriteAheadLog(self._member / "wal")
         recovered = wal.recover()
         head: SnapshotHead | None = None
-        if snapshot.exists():
-            head, state_machine = snapshot.load()
+        if loaded is not None:
+            head, state_machine = loaded
             if head.cluster_id != recovered.identity.cluster_id:
                 raise DataCorrupt(snapshot.path, 0, "snapshot and log have different cluster IDs")
         else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashlib import sha256
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from addons.image_cache import references
 from addons.image_cache.blobs import Blob, BlobCache
@@ -19,7 +19,13 @@ class Images:
     """The images that nodes can pull. Thread-safe."""
 
     def __init__(self, folder: Path, bytes_max: int, upstream: Upstream, pushed: PushedImages) -> None:
-        """Cache blobs and tags in a folder, up to `bytes_max` of blobs."""
+        """Cache blobs and tags in a folder, up to `bytes_max` of blobs.
+
+        Raises:
+            UnsupportedFormat: a newer release has used the folder.
+        """
+        folder.mkdir(parents=True, exist_ok=True)
+        formats.mark_directory(folder, formats.IMAGE_CACHE)
         self._blobs = BlobCache(folder / "blobs", bytes_max)
         self._tags = folder / "tags"
         self._tags.mkdir(exist_ok=True)

@@ -12,7 +12,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import IO
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 from steersman.log import get_logger
 from steersman.server import mounts
 
@@ -58,12 +58,14 @@ class Pool:
 
         Raises:
             PoolError: see the class.
+            UnsupportedFormat: a newer release has used the pool.
         """
         self.root = root
         _check_requirements()
         try:
             atomic_file.make_directory(root, 0o700)
             self._lock = _lock(root / "lock")
+            formats.mark_directory(root, formats.LOCAL_VOLUMES)
             self.owner = _owner(root) or _new_owner(root)
             self._mount = root / "pool"
             self._mount.mkdir(mode=0o700, exist_ok=True)

@@ -36,6 +36,7 @@ def read(path: Path, *, may_be_new: bool = False) -> dict[str, Any]:
         raise ConfigError(path, str(error)) from error
     except yaml.YAMLError as error:
         raise ConfigError(path, f"not YAML: {error}") from error
+    config.check_format(path, document)
     document = document if document is not None else {}
     if not isinstance(document, dict) or not isinstance(document.setdefault("contexts", {}), dict):
         raise ConfigError(path, "not a client configuration")

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 from steersman.core.v1.pod_pb2 import Pod
 from typing_extensions import override
 
@@ -71,7 +71,7 @@ class PodServices(ServiceManager):
     @override
     def apply(self, programs: Sequence[Program], *, log_level: str) -> list[str]:
         changed = self._outside.apply([each for each in programs if each.name not in INSIDE], log_level=log_level)
-        handed_over = self._handed_over()
+        handed_over = self.handed_over()
         inside = [each for each in programs if each.name in INSIDE and each.name not in handed_over]
         if inside:
             # The pods never pull their image.
@@ -114,7 +114,7 @@ class PodServices(ServiceManager):
 
     @override
     def states(self) -> list[ProgramState]:
-        return [*self._outside.states(), *map(self._state, sorted(self._static() | self._handed_over()))]
+        return [*self._outside.states(), *map(self._state, sorted(self._static() | self.handed_over()))]
 
     @override
     def last_words(self, service: str) -> str:
@@ -166,9 +166,11 @@ class PodServices(ServiceManager):
         """Return the services that have manifests. Other files are the administrator's."""
         return {path.stem.removeprefix(PREFIX) for path in self._manifests.glob(f"{PREFIX}*.json")}
 
-    def _handed_over(self) -> set[str]:
+    def handed_over(self) -> set[str]:
         """Return the services that are pods of the cluster, which the node agent starts without a manifest."""
-        checkpoints = (self._machine.home / "nodeagent" / "checkpoints").glob("*.pod")
+        root = self._machine.home / "nodeagent"
+        formats.check_directory(root, formats.CHECKPOINTS)
+        checkpoints = (root / "checkpoints").glob("*.pod")
         pods = (Pod.FromString(file.read_bytes()) for file in checkpoints)
         return {pod.metadata.labels.get("component", "") for pod in pods} & INSIDE
 

@@ -13,6 +13,8 @@ import fcntl
 import os
 import sys
 
+from steersman.formats import UnsupportedFormat
+
 from host import settings
 from host.services.program import Program
 from host.settings import SOCKETS, MachineSettings
@@ -30,7 +32,10 @@ def main() -> None:
     """Replace this process by the service."""
     if len(sys.argv) not in (2, 3):
         raise SystemExit("usage: python -m host.services.run SERVICE [ADDON,...]")
-    chosen = settings.read()
+    try:
+        chosen = settings.read()
+    except (settings.SettingsError, UnsupportedFormat) as error:
+        raise SystemExit(f"error: {error}") from None
     if chosen is None:
         raise SystemExit("error: this machine is not part of a cluster")
     name = sys.argv[1]

@@ -1,5 +1,6 @@
 """The client's configuration file: clusters and identities.
 
+    format-version: 1                                      # optional
     current-context: lab
     contexts:
       lab:
@@ -30,11 +31,12 @@ from typing import Any
 
 import yaml
 
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 ENVIRONMENT = "STEERCONFIG"
 DEFAULT = Path("~/.steer/config")
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+VERSION_KEY = "format-version"
 APISERVER_NAME = "kubernetes.default.svc"
 
 
@@ -86,6 +88,15 @@ def default_path() -> Path:
     return Path(os.environ.get(ENVIRONMENT) or DEFAULT).expanduser()
 
 
+def check_format(path: Path, document: object) -> None:
+    """Raise ConfigError if a newer release has written the content of a file."""
+    if isinstance(document, dict):
+        try:
+            formats.CLIENT_CONFIGURATION.check(document.get(VERSION_KEY), path)
+        except formats.UnsupportedFormat as error:
+            raise ConfigError(path, error.reason) from error
+
+
 def _material(path: Path, entry: dict[str, Any], name: str) -> Path | bytes | None:
     inline = entry.get(f"{name}-data")
     if inline is not None:
@@ -116,6 +127,7 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
         raise ConfigError(path, str(error)) from error
     except yaml.YAMLError as error:
         raise ConfigError(path, f"not YAML: {error}") from error
+    check_format(path, document)
     contexts = document.get("contexts") if isinstance(document, dict) else None
     if not isinstance(contexts, dict):
         raise ConfigError(path, "the file has no contexts")
@@ -172,7 +184,7 @@ def save(path: Path, context: Context) -> None:
     The file is replaced atomically.
 
     Raises:
-        ConfigError: a file exists there that is not a configuration.
+        ConfigError: a file exists there that is not a configuration, or is from a newer release.
     """
     document: dict[str, Any] = {}
     if path.exists():
@@ -183,6 +195,7 @@ def save(path: Path, context: Context) -> None:
         if loaded is not None and not isinstance(loaded, dict):
             raise ConfigError(path, "not a client configuration; the file was not overwritten")
         document = loaded or {}
+        check_format(path, document)
     entry: dict[str, str] = {"server": context.server}
     if context.server_name:
         entry["server-name"] = context.server_name
@@ -208,13 +221,18 @@ def save(path: Path, context: Context) -> None:
 
 
 def remove(path: Path, name: str) -> None:
-    """Remove a context from a file, and the file after its last context. Idempotent."""
+    """Remove a context from a file, and the file after its last context. Idempotent.
+
+    Raises:
+        ConfigError: a newer release has written the file.
+    """
     if not path.exists():
         return
     try:
         document = yaml.safe_load(path.read_text(encoding="utf-8"))
     except yaml.YAMLError:
         return
+    check_format(path, document)
     if not isinstance(document, dict) or not isinstance(document.get("contexts"), dict):
         return
     document["contexts"].pop(name, None)
@@ -231,9 +249,15 @@ def remove(path: Path, name: str) -> None:
 
 
 def write(path: Path, document: dict[str, Any]) -> None:
-    """Replace a file atomically and durably; only its owner can read it."""
+    """Replace a file atomically and durably; only its owner can read it.
+
+    Raises:
+        ConfigError: the document is from a newer release.
+    """
+    check_format(path, document)
+    marked = {**document, VERSION_KEY: formats.CLIENT_CONFIGURATION.version}
     atomic_file.make_directory(path.parent, 0o700)
-    atomic_file.write(path, yaml.safe_dump(document, sort_keys=False), mode=atomic_file.PRIVATE)
+    atomic_file.write(path, yaml.safe_dump(marked, sort_keys=False), mode=atomic_file.PRIVATE)
 
 
 def resolve(source: Context | Path | str | None, context: str | None = None) -> Context:

@@ -109,14 +109,20 @@ def mark_directory(directory: Path, *formats: Format) -> None:
 
     Raises:
         UnsupportedFormat: one of the formats is newer, or the versions are damaged.
-        OSError: they cannot be read or written.
+        OSError: they cannot be read, or a changed version cannot be written.
     """
     check_directory(directory, *formats)
     found = _read_versions(directory)
     # Other entries belong to formats that a later release has added.
     wanted = found | {each.name: each.version for each in formats}
-    if wanted != found:
+    if wanted == found:
+        return
+    try:
         atomic_file.write(directory / VERSIONS_FILE, json.dumps(wanted, indent=2, sort_keys=True) + "\n")
+    except OSError:
+        # A node agent has to start on a full disk, to free it. It may if the directory is read right as it is.
+        if any(found.get(each.name, UNMARKED) != each.version for each in formats):
+            raise
 
 
 def _read_versions(directory: Path) -> dict[str, object]:

@@ -12,6 +12,7 @@ import grpc
 from etcd.kv_pb2 import Event
 from etcd.rpc_pb2 import Member
 from steer.errors import CommandError
+from steersman import formats
 from steersman.server.tls import TLSFileError, channel_credentials
 
 from store.config import MemberURL, StoreConfigError, parse_initial_cluster
@@ -44,8 +45,10 @@ def _member_of_machine() -> tuple[str, Path, Path, Path] | None:
     """Return the URL of the member that `steer init` or `steer join` has made here, with the files for it."""
     authority, identity = MACHINE / "pki" / "store-ca.crt", MACHINE / "pki" / "apiserver-store-client.pem"
     try:
-        address = json.loads((MACHINE / "machine.json").read_text())["address"]
-    except (OSError, ValueError, KeyError, TypeError):
+        settings = json.loads((MACHINE / "machine.json").read_text())
+        formats.MACHINE_SETTINGS.check(settings.get("format_version"), MACHINE / "machine.json")
+        address = settings["address"]
+    except (OSError, ValueError, KeyError, AttributeError):
         return None
     return (f"https://{address}:2379", authority, identity, identity) if identity.exists() else None
 

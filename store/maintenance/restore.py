@@ -30,9 +30,11 @@ def verify_backup(path: Path) -> bytes:
 
     Raises:
         DataCorrupt: the SHA-256 is missing or does not match.
+        UnsupportedFormat: a newer release has written it.
         OSError: the file cannot be read.
     """
     data = path.read_bytes()
+    snapshot.check_format(data, path)
     if len(data) % SECTOR_BYTES != DIGEST_BYTES:
         raise DataCorrupt(path, len(data), "no SHA-256 at the end: the backup is incomplete")
     content, digest = data[:-DIGEST_BYTES], data[-DIGEST_BYTES:]
@@ -66,6 +68,7 @@ def restore(
 
     Raises:
         DataCorrupt: the backup is corrupt.
+        UnsupportedFormat: a newer release has written it.
         FileExistsError: there is a member in the directory.
         OSError: a file cannot be read or written.
     """

@@ -30,11 +30,13 @@ from etcd.rpc_pb2 import (
     RangeResponse,
 )
 from google.protobuf.message import Message
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from store.raft.log.fsync import DataCorrupt
 
-MAGIC = b"steersman store export 1\n"
+# The first line is this and the format version.
+MAGIC = b"steersman store export "
+FIRST_LINE_BYTES_MAX = 64
 ALL = b"\0"
 PAGE_KEYS = 500
 # Requests that are sent before the first is answered.
@@ -78,7 +80,7 @@ def export(member: grpc.Channel, path: Path) -> int:
             digest.update(data)
             file.write(data)
 
-        write(MAGIC + _HEAD.pack(revision, count))
+        write(MAGIC + b"%d\n" % formats.STORE_EXPORT.version + _HEAD.pack(revision, count))
         for pair in _pairs(read, revision):
             if pair.lease:
                 raise TransferRefused(f"the key {pair.key!r} has a lease, which cannot be moved")
@@ -107,11 +109,18 @@ def _read(file: BinaryIO, size: int, digest: Any, path: Path) -> bytes:
     return data
 
 
+def _read_first_line(file: BinaryIO, path: Path) -> bytes:
+    line = file.readline(FIRST_LINE_BYTES_MAX)
+    if not line.startswith(MAGIC) or not line.endswith(b"\n"):
+        raise DataCorrupt(path, 0, "this is not a file of steer store export")
+    formats.STORE_EXPORT.check(line[len(MAGIC) : -1].decode(errors="replace"), path)
+    return line
+
+
 def _revision(path: Path) -> int:
     """Return the revision in a file."""
     with path.open("rb") as file:
-        if file.read(len(MAGIC)) != MAGIC:
-            raise DataCorrupt(path, 0, "this is not a file of steer store export")
+        _read_first_line(file, path)
         revision, _ = _HEAD.unpack(_read(file, _HEAD.size, hashlib.sha256(), path))
     return int(revision)
 
@@ -119,8 +128,7 @@ def _revision(path: Path) -> int:
 def _exported(path: Path) -> Iterator[KeyValue]:
     """Yield the keys in a file with their values. The last one comes before the checksum is compared."""
     with path.open("rb") as file:
-        digest = hashlib.sha256()
-        _read(file, len(MAGIC), digest, path)
+        digest = hashlib.sha256(_read_first_line(file, path))
         _, count = _HEAD.unpack(_read(file, _HEAD.size, digest, path))
         for _ in range(count):
             [length] = _LENGTH.unpack(_read(file, _LENGTH.size, digest, path))
@@ -143,6 +151,7 @@ def import_keys(member: grpc.Channel, path: Path, *, report: Callable[[int], Non
         grpc.RpcError: the member does not respond. The store has to be emptied before another attempt.
         TransferRefused: the store is not empty.
         DataCorrupt: the file is damaged. Then nothing was written.
+        UnsupportedFormat: a newer release has written the file.
         OSError: it cannot be read.
     """
     revision = _revision(path)

@@ -23,6 +23,7 @@ from etcd.peer_pb2 import (
     Welcome,
 )
 from steersman import atomic_file
+from steersman.formats import UnsupportedFormat
 
 from store.errors import OtherCluster, StoreError
 from store.lease.lessor import Lessor
@@ -147,6 +148,8 @@ class PeerServicer:
                 index = await self._install(incoming, term)
             except DataCorrupt as error:
                 await context.abort(grpc.StatusCode.DATA_LOSS, str(error))
+            except UnsupportedFormat as error:
+                await context.abort(grpc.StatusCode.UNIMPLEMENTED, str(error))
             finally:
                 incoming.unlink(missing_ok=True)
             return SnapshotReply(index=index).SerializeToString()

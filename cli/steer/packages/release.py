@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from steersman import formats
 from steersman.clock import from_timestamp
 from steersman.core.v1.secret_pb2 import Secret
 
@@ -20,6 +21,7 @@ SECRET_TYPE = "steersman.io/release"
 NAME, REVISION, STATUS = "steersman.io/release", "steersman.io/release-revision", "steersman.io/release-status"
 # States of a revision. A change that was interrupted may leave `pending`.
 PENDING, DEPLOYED, SUPERSEDED, FAILED, UNINSTALLING = "pending", "deployed", "superseded", "failed", "uninstalling"
+VERSION_KEY = "formatVersion"
 MANIFEST_BYTES_MAX = 64 * 1024 * 1024
 _GZIP = 16 + zlib.MAX_WBITS
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,51}[a-z0-9])?")
@@ -80,6 +82,7 @@ def to_secret(release: Release) -> Secret:
     compressor = zlib.compressobj(9, wbits=_GZIP)
     manifest = compressor.compress(release.manifest.encode()) + compressor.flush()
     facts = {
+        VERSION_KEY: str(formats.CHART_RELEASE.version),
         "chart": release.chart,
         "appVersion": release.app_version,
         "description": release.description,
@@ -102,8 +105,11 @@ def from_secret(secret: Any) -> Release:
 
     Raises:
         CommandError: the Secret was changed and is not readable.
+        UnsupportedFormat: a newer release of Steersman has written it.
     """
     labels, data = secret.metadata.labels, secret.data
+    version = data[VERSION_KEY].decode(errors="replace") if VERSION_KEY in data else None
+    formats.CHART_RELEASE.check(version, f"secret/{secret.metadata.name} in namespace {secret.metadata.namespace}")
     try:
         decompressor = zlib.decompressobj(_GZIP)
         manifest = decompressor.decompress(data["manifest.gz"], MANIFEST_BYTES_MAX)

@@ -1,19 +1,21 @@
 """Snapshots of the state machine: written concurrently with writes, replaced atomically, verified when read.
 
 A snapshot file is a series of records: a head, then the versions, then a tail with their number, and nothing after it.
+The head has the format version. Every future format has to keep that first record readable.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from etcd.log_pb2 import LeaseRecord, SnapshotHead, SnapshotTail, SnapshotVersions
 from etcd.rpc_pb2 import AlarmMember
 from google.protobuf.message import DecodeError
 from google.protobuf.unknown_fields import UnknownFieldSet
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from store.lease.table import Lease
 from store.membership import Members
@@ -30,6 +32,7 @@ FILE_NAME = "snapshot"
 def make_head(state_machine: StateMachine, cluster_id: int, term: int, previous_term: int) -> SnapshotHead:
     """Return the head of a snapshot of the current state. `iter_versions` can run later."""
     return SnapshotHead(
+        format_version=formats.STORE_SNAPSHOT.version,
         cluster_id=cluster_id,
         index=state_machine.applied,
         term=term,
@@ -125,7 +128,7 @@ class SnapshotFile:
         return self.path.exists()
 
     def load(self) -> tuple[SnapshotHead, StateMachine]:
-        """Read the snapshot. Raises DataCorrupt or OSError."""
+        """Read the snapshot. Raises DataCorrupt, UnsupportedFormat or OSError."""
         return load(self.path)
 
 
@@ -138,18 +141,28 @@ def _records(path: Path, data: bytes) -> Iterator[Record]:
         yield record
 
 
+def check_format(data: bytes, path: Path) -> None:
+    """Raise UnsupportedFormat if a newer release has written `data`. Corruption is left to `parse`."""
+    first = next(read_records(data), None)
+    if isinstance(first, Record):
+        with suppress(DecodeError):
+            formats.STORE_SNAPSHOT.check(SnapshotHead.FromString(first.payload).format_version or None, path)
+
+
 def load(path: Path) -> tuple[SnapshotHead, StateMachine]:
     """Read and verify a snapshot file.
 
     Raises:
         DataCorrupt: the file is corrupt or incomplete.
+        UnsupportedFormat: a newer release has written it.
         OSError: the file cannot be read.
     """
     return parse(path.read_bytes(), path)
 
 
 def parse(data: bytes, path: Path) -> tuple[SnapshotHead, StateMachine]:
-    """Parse and verify `data`, the content of `path`. Raises DataCorrupt."""
+    """Parse and verify `data`, the content of `path`. Raises DataCorrupt or UnsupportedFormat."""
+    check_format(data, path)
     records = list(_records(path, data))
     if len(records) < 2:
         raise DataCorrupt(path, 0, "the snapshot is incomplete")

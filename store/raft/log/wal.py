@@ -1,7 +1,8 @@
 """The write-ahead log: append-only segments of frames.
 
 A frame is one group commit behind one checksum: after a crash, all of it is there or none. Term and vote are in the
-same log as the entries. Each segment begins with identity, term and vote, so that older segments can be deleted.
+same log as the entries. Each segment begins with identity, term and vote, so that older segments can be deleted,
+and with the format version. Every future format has to keep that first frame readable.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from pathlib import Path
 
 from etcd.log_pb2 import Frame, HardState, Identity
 from google.protobuf.message import DecodeError
-from steersman import atomic_file
+from steersman import atomic_file, formats
 
 from store.raft.log.fsync import DataCorrupt, write_all
 from store.raft.log.record import Corruption, encode_record, read_records
@@ -80,6 +81,7 @@ class WriteAheadLog:
         self._size = 0
         self._sequence = 0
         self._broken = False
+        self._recovered_version = formats.UNMARKED
         self.identity = Identity()
         self.state = HardState()
         self.bytes_written = 0
@@ -102,10 +104,9 @@ class WriteAheadLog:
 
         Raises:
             DataCorrupt: something other than the tail is corrupt.
+            UnsupportedFormat: a newer release has written to the log. No file was changed.
             OSError: a file cannot be read.
         """
-        for unfinished in self._folder.glob(f"*{UNFINISHED}"):
-            unfinished.unlink()
         paths = sorted(self._folder.glob(f"*{SUFFIX}"))
         recovered = RecoveredLog(Identity(), HardState())
         expected: int | None = None
@@ -134,9 +135,14 @@ class WriteAheadLog:
                 self._open_for_append(segment, end, len(data))
         if expected is None or not recovered.identity.member_id:
             raise DataCorrupt(paths[0], 0, "the log has no member ID")
+        for unfinished in self._folder.glob(f"*{UNFINISHED}"):
+            unfinished.unlink()
         self._sequence = expected
         self.identity = recovered.identity
         self.state.CopyFrom(recovered.state)
+        if self._recovered_version != formats.STORE_LOG.version:
+            # New frames must follow one that has their version.
+            self.rotate()
         return recovered
 
     def _replay_record(self, recovered: RecoveredLog, segment: _Segment, payload: bytes, offset: int) -> None:
@@ -144,6 +150,8 @@ class WriteAheadLog:
             frame = Frame.FromString(payload)
         except DecodeError as error:
             raise DataCorrupt(segment.path, offset, "the record cannot be decoded") from error
+        if frame.format_version:
+            self._recovered_version = formats.STORE_LOG.check(frame.format_version, segment.path)
         try:
             replay(frame, recovered)
         except ValueError as error:
@@ -193,7 +201,7 @@ class WriteAheadLog:
         self._descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         self._segments.append(_Segment(path, number))
         self._size = 0
-        self._write(Frame(identity=self.identity, state=self.state))
+        self._write(Frame(identity=self.identity, state=self.state, format_version=formats.STORE_LOG.version))
         try:
             atomic_file.rename(unfinished, path)
         except OSError:
