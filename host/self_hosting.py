@@ -45,10 +45,10 @@ async def _apply(chosen: MachineSettings, services: PodServices) -> None:
             data = workload(program, mounted_folders(), services.writable, len(nodes))
             made = codec.decode_object(data)
             await api.resource(type(made)).apply(made, field_manager=MANAGER, force=True)
-        await _wait_for_pods(api, chosen)
+        await _wait_for_pods(api, chosen, services)
 
 
-async def _wait_for_pods(api: Api, chosen: MachineSettings) -> None:
+async def _wait_for_pods(api: Api, chosen: MachineSettings, services: PodServices) -> None:
     """Wait until the pods of the cluster run on this machine; they wait for the end of the static ones."""
     deadline = Deadline(PIVOT_S)
     wanted = {program.name for program in chosen.control_programs}
@@ -59,6 +59,8 @@ async def _wait_for_pods(api: Api, chosen: MachineSettings) -> None:
             for pod in pods
             if pod.status.phase == "Running" and "steersman.io/checkpoint" in pod.metadata.annotations
         }
+        # Without its checkpoint on the disk, nothing would start a service after a power cut.
+        running &= services.handed_over()
         if wanted <= running:
             return
         if deadline.has_passed():
