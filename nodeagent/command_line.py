@@ -8,6 +8,7 @@ import socket
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from steersman import deprecated
 from steersman.server import flags
 from steersman.server.run import StartError
 
@@ -95,6 +96,7 @@ def parser() -> argparse.ArgumentParser:
     _add_runtime_flags(result.add_argument_group("container runtime"))
     _add_network_flags(result.add_argument_group("network"))
     _add_pod_flags(result.add_argument_group("pods"))
+    deprecated.add_flags(result)
     return result
 
 

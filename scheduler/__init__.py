@@ -4,3 +4,7 @@
 nodes) and of the queue. `loop` runs one scheduling attempt after the other; `core` filters and scores all nodes at once
 with the profile's `plugins`. `binding` writes the result to the apiserver while the next decision is made.
 """
+
+from steersman import deprecated
+
+deprecated.install(__name__)

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from steersman import deprecated
 from steersman.core.v1 import Node, Service
 from steersman.quantity import QuantityError
 from steersman.rules import round_trips
@@ -295,3 +296,6 @@ def allocatable_of(node: Node) -> tuple[Mapping[str, int], int]:
         else:
             amounts[resource] = amount
     return amounts, pods_max
+
+
+deprecated.install(__name__)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 import numpy as np
 from numpy.typing import NDArray
+from steersman import deprecated
 
 from scheduler.columns.rows import INITIAL_CAPACITY, grown
 
@@ -109,3 +110,6 @@ class Labels:
 def sum_by_code(codes: Codes, numbers: NDArray[np.int32], values: int) -> NDArray[np.float64]:
     """Sum the numbers of rows by the rows' codes. The sums are exact; there is one for each code below `values`."""
     return np.asarray(np.bincount(codes, weights=numbers, minlength=values), np.float64)
+
+
+deprecated.install(__name__)

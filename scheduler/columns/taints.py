@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
+from steersman import deprecated
 from steersman.core.v1 import Node
 
 from scheduler.columns.rows import INITIAL_CAPACITY, grown
@@ -72,3 +73,6 @@ class Taints:
             return False
         self.codes[row] = number
         return True
+
+
+deprecated.install(__name__)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from steersman import deprecated
 from steersman.core.v1 import PodAffinityTerm
 from steersman.selectors import IN, NOT_IN, Requirement, Selector, selector_of
 
@@ -97,3 +98,6 @@ def term_of(message: PodAffinityTerm, namespace: str, labels: Mapping[str, str])
     selector = with_keys(selector, labels, message.match_label_keys)
     selector = with_keys(selector, labels, message.mismatch_label_keys, NOT_IN)
     return Term(PodSelector(namespaces, namespace_selector, selector), message.topology_key)
+
+
+deprecated.install(__name__)

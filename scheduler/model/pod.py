@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, fields, replace
 from typing import NamedTuple
 from weakref import WeakValueDictionary
 
+from steersman import deprecated
 from steersman.core.v1 import Affinity, Pod, PodSpec, TopologySpreadConstraint
 from steersman.core.v1 import Toleration as TolerationMessage
 from steersman.quantity import QuantityError
@@ -457,3 +458,6 @@ def start_of(message: Pod) -> float:
         return float("inf")
     started = message.status.start_time
     return started.seconds + started.nanos * 1e-9
+
+
+deprecated.install(__name__)

@@ -10,6 +10,7 @@ from typing import cast
 
 import numpy as np
 from numpy.typing import NDArray
+from steersman import deprecated
 
 from scheduler.columns.cluster import Cluster
 from scheduler.columns.rows import Rows
@@ -119,3 +120,6 @@ def default_normalize(scores: Scores, *, reverse: bool) -> Scores:
         return np.full_like(scores, SCORE_MAX) if reverse else scores
     scaled = scores * SCORE_MAX // highest
     return SCORE_MAX - scaled if reverse else scaled
+
+
+deprecated.install(__name__)

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import importlib
 
+from steersman import deprecated
 from steersman._version import __version__
 
 # Type checkers take it for true. Importing `typing` would be most of the time of importing this module.
@@ -101,3 +102,6 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted([*__all__, *_GROUPS])
+
+
+deprecated.install(__name__)

@@ -22,7 +22,7 @@ from typing import Any, Self, TypeVar, overload
 import grpc
 from google.protobuf.message import Message
 
-from steersman import config, errors, kinds, transport
+from steersman import config, deprecated, errors, kinds, transport
 from steersman._api_attributes import ApiAttributes
 from steersman.config import Context
 from steersman.log import get_logger
@@ -236,3 +236,6 @@ def _log_warning(text: str) -> None:
 def print_warning(text: str) -> None:
     """Write a server's warning to standard error."""
     print(f"warning: {text}", file=sys.stderr)  # noqa: T201
+
+
+deprecated.install(__name__)

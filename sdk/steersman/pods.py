@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, cast
 
 from google.protobuf.message import Message
 
-from steersman import errors
+from steersman import deprecated, errors
 from steersman.core.v1.pod_pb2 import (
     Pod,
     PodAttachRequest,
@@ -310,3 +310,6 @@ class PodClient(ResourceClient[Pod]):
 
     def _duplex_of(self, verb: str, start: Message, response: type[Message]) -> Duplex:
         return Duplex(lambda: self.rpc.stream(verb, type(start), response)(metadata=self.api.metadata), start)
+
+
+deprecated.install(__name__)

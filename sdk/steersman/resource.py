@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar, cast
 import grpc
 from google.protobuf.message import Message
 
-from steersman import errors, kinds
+from steersman import deprecated, errors, kinds
 from steersman.arguments import PatchLike, SelectorLike, patch_json, selector_text
 from steersman.autoscaling.v1.scale_pb2 import Scale, ScaleWriteRequest
 from steersman.clock import current_clock
@@ -544,3 +544,6 @@ def delete_options(
     if dry_run:
         options.dry_run.append("All")
     return options
+
+
+deprecated.install(__name__)

@@ -16,6 +16,7 @@ from typing import Any
 
 from google.protobuf.message import Message
 
+from steersman import deprecated
 from steersman.arguments import check_plain
 from steersman.messages.conversion import fields_of, semantics
 
@@ -214,3 +215,6 @@ def _text(value: Any) -> str:
         wrapped = getattr(value, "value", None)
         return str(wrapped if wrapped is not None else value)
     return str(value)
+
+
+deprecated.install(__name__)

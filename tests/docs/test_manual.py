@@ -18,7 +18,7 @@ BLOCK = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 SOURCE_PATH = re.compile(r"[\w./-]+(\.(py|md|proto|sh|lua|toml|lock)|/)")
 # Paths that pages name outside of the repository: on a machine, in the reader's project, or in another project.
 OUTSIDE = ("/", "build/", "sig-")
-ELSEWHERE = {"seccomp/", "volumes/", "nodeagent/plugins_registry/"}
+ELSEWHERE = {"steersman.custom_resources.proto", "seccomp/", "volumes/", "nodeagent/plugins_registry/"}
 
 
 @cache

@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 
 from google.protobuf.message import Message
 
-from steersman import errors
+from steersman import deprecated, errors
 from steersman.resource import ResourceClient
 from steersman.rules.conditions import is_terminating
 
@@ -52,3 +52,6 @@ async def remove(client: ResourceClient[M], obj: Any, finalizer: str) -> None:
         await client.modify(obj.metadata.name, change, namespace=obj.metadata.namespace)
     except errors.NotFound:
         return
+
+
+deprecated.install(__name__)

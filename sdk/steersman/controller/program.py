@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import argparse
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TypeVar
 
+from steersman.client import Api, connect
+from steersman.config import ConfigError
 from steersman.controller.leader_election import LeaderElection
 from steersman.controller.manager import Manager
+
+M = TypeVar("M", bound=Manager)
 
 
 async def run_until(manager: Manager, stop: asyncio.Event, ready: Callable[[], Awaitable[None]] | None = None) -> None:
@@ -47,10 +53,17 @@ def run_controller(name: str, *setups: Callable[[Manager], None], description: s
         setups: functions that add reconcilers to the manager.
         description: description for `--help`.
     """
-    from steersman.client import connect
-    from steersman.config import ConfigError
-    from steersman.server import flags, logs
-    from steersman.server.run import StartError, run
+    parser = _parser(name, description)
+    arguments = parser.parse_args()
+    if arguments.leader_elect and not arguments.leader_elect_namespace:
+        # Without it, a replica in a pod and one outside the cluster use Leases in different namespaces, and both lead.
+        parser.error("--leader-elect needs --leader-elect-namespace NAMESPACE, the same for every replica")
+    election = LeaderElection(arguments.leader_elect_namespace) if arguments.leader_elect else None
+    _run(name, arguments, lambda api: Manager(api, name, leader_election=election), setups)
+
+
+def _parser(name: str, description: str) -> argparse.ArgumentParser:
+    from steersman.server import flags
 
     parser = flags.parser(
         name,
@@ -69,10 +82,15 @@ def run_controller(name: str, *setups: Callable[[Manager], None], description: s
         metavar="NAMESPACE",
         help="where the Lease of --leader-elect is; every replica must name the same",
     )
-    arguments = parser.parse_args()
-    if arguments.leader_elect and not arguments.leader_elect_namespace:
-        # Without it, a replica in a pod and one outside the cluster use Leases in different namespaces, and both lead.
-        parser.error("--leader-elect needs --leader-elect-namespace NAMESPACE, the same for every replica")
+    return parser
+
+
+def _run(
+    name: str, arguments: argparse.Namespace, create: Callable[[Api], M], setups: Iterable[Callable[[M], None]]
+) -> None:
+    from steersman.server import logs
+    from steersman.server.run import StartError, run
+
     logs.configure(name, level=arguments.log_level, fmt=arguments.log_format)
 
     async def start(stop: asyncio.Event) -> None:
@@ -81,11 +99,7 @@ def run_controller(name: str, *setups: Callable[[Manager], None], description: s
         except ConfigError as error:
             raise StartError(str(error)) from error
         async with api:
-            manager = Manager(
-                api,
-                name,
-                leader_election=LeaderElection(arguments.leader_elect_namespace) if arguments.leader_elect else None,
-            )
+            manager = create(api)
             for setup in setups:
                 setup(manager)
             await run_until(manager, stop)

@@ -18,7 +18,7 @@ from typing import Any, Self, TypeVar, overload
 
 from google.protobuf.message import Message
 
-from steersman import client, config, kinds
+from steersman import client, config, deprecated, kinds
 from steersman._sync_clients import ApiAttributes, Bindings, Connection, Forward, PodClient, Process, ResourceClient
 from steersman.config import Context
 from steersman.sync.portal import Portal
@@ -116,3 +116,6 @@ def connect(
     # Read it here, so that errors are raised here.
     chosen = config.with_namespace(config.resolve(source, context), namespace)
     return Api(lambda: client.connect(chosen, on_warning=on_warning))
+
+
+deprecated.install(__name__)

@@ -11,6 +11,8 @@ Services are found by their entry points (group `steersman.testing`). `MissingSe
 installed.
 """
 
+from steersman import deprecated
+
 try:
     from steersman.testing.control_plane import ControlPlane, control_plane
 except ModuleNotFoundError as error:
@@ -31,3 +33,6 @@ __all__ = [
     "control_plane",
     "run_virtual",
 ]
+
+
+deprecated.install(__name__)
