@@ -38,16 +38,19 @@ class Program:
 
 def programs(folder: str) -> list[Program]:
     """All programs of the pages below a folder, in order."""
+    pages = sorted((REPOSITORY / folder).rglob("*.md"))
+    return [each for path in pages for each in programs_of(str(path.relative_to(REPOSITORY)), path.read_text())]
+
+
+def programs_of(page: str, content: str) -> list[Program]:
+    """The programs of one page."""
     found = []
-    for path in sorted((REPOSITORY / folder).rglob("*.md")):
-        content = path.read_text()
-        blocks = list(_BLOCK.finditer(content))
-        for block, following in zip_longest(blocks, blocks[1:]):
-            if block[1] != "python":
-                continue
+    blocks = list(_BLOCK.finditer(content))
+    for block, following in zip_longest(blocks, blocks[1:]):
+        if block[1] == "python":
             output = following[3] if following is not None and following[1] == "text" else None
             line = content.count("\n", 0, block.start()) + 2
-            found.append(Program(str(path.relative_to(REPOSITORY)), line, block[2].strip(), block[3], output))
+            found.append(Program(page, line, block[2].strip(), block[3], output))
     return found
 
 
