@@ -79,6 +79,8 @@ class ApiserverLease:
         self._renewed_at_s = float("-inf")
         # By name of an apiserver's lease: its last version, and when this apiserver saw that.
         self._others: dict[str, tuple[int, float]] = {}
+        # By address in the Service `kubernetes` that has no lease: since when this apiserver has seen that.
+        self._unleased: dict[str, float] = {}
 
     def connected(self, node: str) -> None:
         """Record a new heartbeat stream."""
@@ -109,6 +111,7 @@ class ApiserverLease:
                 await self._write()
                 await self._add_own_endpoint()
                 await self._remove_failed()
+                await self._remove_unleased()
             except errors.ApiserverError as error:
                 log.warning("cannot renew the apiserver's lease", error=str(error))
                 await self._clock.sleep(RETRY_S)
@@ -151,9 +154,7 @@ class ApiserverLease:
 
     async def _add_own_endpoint(self) -> None:
         """Add the endpoint of this apiserver if others removed it, because they did not see its lease renewed."""
-        known = [EndpointSlice.FromString(entry.data) for _, entry in self._slices.cache.select(_SLICES)]
-        listed = {address for each in known for endpoint in each.endpoints for address in endpoint.addresses}
-        if not self._address or self._address in listed:
+        if not self._address or self._address in self._listed_addresses():
             return
 
         async def add(endpoint_slice: Any) -> Any:
@@ -183,6 +184,19 @@ class ApiserverLease:
             log.warning("apiserver failed", lease=name, address=addresses[name])
             with suppress(errors.ObjectNotFound):
                 await self._leases.delete(_USER, heartbeats.NAMESPACE, name, DeleteOptions())
+
+    async def _remove_unleased(self) -> None:
+        """Remove endpoints that have long had no lease, such as those of release 33aeb18, which wrote none."""
+        now_s = self._clock.monotonic()
+        leased = {Lease.FromString(entry.data).spec.holder_identity for _, entry in self._leases.cache.select(_LEASES)}
+        self._unleased = {each: self._unleased.get(each, now_s) for each in self._listed_addresses() - leased}
+        if gone := {each for each, since_s in self._unleased.items() if now_s - since_s > self._failed_s}:
+            await self._remove_endpoints(gone)
+
+    def _listed_addresses(self) -> set[str]:
+        """Return the addresses in the Service `kubernetes`."""
+        known = [EndpointSlice.FromString(entry.data) for _, entry in self._slices.cache.select(_SLICES)]
+        return {address for each in known for endpoint in each.endpoints for address in endpoint.addresses}
 
     async def _remove_endpoints(self, gone: set[str]) -> None:
         """Remove addresses from the Service `kubernetes`, but never all of them."""

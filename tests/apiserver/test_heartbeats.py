@@ -137,6 +137,23 @@ def test_an_address_leaves_the_service_when_its_last_worker_has_failed() -> None
     run_virtual(main())
 
 
+def test_an_address_that_never_had_a_lease_leaves_the_service() -> None:
+    async def main() -> None:
+        async with testing.control_plane("apiserver", seed=1) as plane:
+            endpoints = await plane.api.endpointslices.get("kubernetes", namespace="default")
+            [own] = endpoints.endpoints
+            endpoints.endpoints.add(addresses=["192.0.2.9"])
+            await plane.api.endpointslices.update(endpoints)
+
+            async def is_alone() -> bool:
+                found = await plane.api.endpointslices.get("kubernetes", namespace="default")
+                return [each.addresses for each in found.endpoints] == [own.addresses]
+
+            await eventually(is_alone, 60)
+
+    run_virtual(main())
+
+
 async def test_an_apiserver_that_stops_leaves_the_service(served: Served) -> None:
     registries = served.apiserver.registries
     leases, slices = registries["steersman.coordination.v1.Leases"], registries["steersman.discovery.v1.EndpointSlices"]
