@@ -48,6 +48,17 @@ class CustomStrategy(Strategy):
         """The kind with its current definition."""
         return self._rules.kind
 
+    @property
+    @override
+    def keeps_stored_violations(self) -> bool:
+        return False
+
+    @property
+    @override
+    def has_read_defaults(self) -> bool:
+        # These defaults change with the schema, not with the build. `conversion` sets them.
+        return False
+
     def use(self, kind: CustomKind) -> bool:
         """Continue with a changed definition. Return False if that needs another registry."""
         rules = _Rules(kind)

@@ -1,22 +1,25 @@
 """The registry of one kind: everything that happens to an object between a request and the store.
 
-    reader.py     get and list, from the watch cache or the store
-    creator.py    default -> admit -> validate -> write
-    updater.py    the same for updates, each write guarded by the revision that was read
-    applier.py    server-side apply: an update, or a create
-    deleter.py    remove, or mark while a grace period or finalizers hold the object
+    reader.py         get and list, from the watch cache or the store
+    read_defaults.py  defaults for objects that another build stored
+    creator.py        default -> admit -> validate -> write
+    updater.py        the same for updates, each write guarded by the revision that was read
+    applier.py        server-side apply: an update, or a create
+    deleter.py        remove, or mark while a grace period or finalizers hold the object
 
 gRPC and bytes are in `rpc/`, permissions in `authz/`, the rules of single kinds in `strategies/`.
 """
 
 from __future__ import annotations
 
+import steersman
 from steersman import kinds
 from steersman.kinds import Kind
 
 from apiserver.registry.applier import ObjectApplier
 from apiserver.registry.creator import ObjectCreator
 from apiserver.registry.deleter import ObjectDeleter
+from apiserver.registry.read_defaults import ReadDefaults
 from apiserver.registry.reader import ObjectReader
 from apiserver.registry.strategy import Strategy
 from apiserver.registry.updater import ObjectUpdater
@@ -38,6 +41,9 @@ class Registry:
         self.kind = kind
         self.strategy = strategy
         storage, stored_kind = deps.storage, kind
+        if strategy.has_read_defaults:
+            defaults = ReadDefaults(kind.message, strategy, steersman.__version__)
+            storage = KindConversionStorage(storage, defaults.from_stored, defaults.to_stored)
         if strategy.conversion is not None:
             # Another kind's objects, shown as this kind.
             if strategy.conversion.stored is not None:

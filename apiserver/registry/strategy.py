@@ -1,7 +1,8 @@
 """The interface of strategies, which hold what differs between kinds.
 
-The hooks of a write run in this order:
+The hooks run in this order:
 
+    read:    default, if another build stored the object
     create:  prepare_create -> default -> (admission) -> validate -> validate_create
     update:  default -> prepare_update -> (admission) -> validate -> validate_update
     status:  prepare_status_update -> validate_status_update
@@ -102,7 +103,17 @@ class Strategy:
         return None
 
     def default(self, obj: Any) -> None:
-        """Set Kubernetes' defaults."""
+        """Set Kubernetes' defaults. Idempotent: stored objects of other builds get them on every read."""
+
+    @property
+    def keeps_stored_violations(self) -> bool:
+        """Whether an update may keep violations that the stored object has, as rules get stricter with releases."""
+        return True
+
+    @property
+    def has_read_defaults(self) -> bool:
+        """Whether `default` applies to objects that another build stored (`read_defaults.py`)."""
+        return type(self).default is not Strategy.default
 
     def prepare_create(self, obj: Any) -> None:
         """Clear or set the fields that a client cannot choose in a new object."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import structlog
+from steersman.errors import FieldViolation
 from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.rules.validation import meta, quantities
 
@@ -16,7 +17,7 @@ from apiserver.apply.merge import record_update
 from apiserver.authn.user import User
 from apiserver.registry import finalization, system_fields
 from apiserver.registry.system_fields import copy_of
-from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, commit
+from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, added_violations, commit
 from apiserver.storage.interface import CreateKey, KeyChanged, KeyExists, Stored
 
 log = structlog.get_logger(__name__)
@@ -214,7 +215,7 @@ class ObjectUpdater:
     ) -> WriteAttributes:
         """Default, admit and validate the new object."""
         steps, strategy = self._steps, self._steps.strategy
-        if not update_kind.is_complete and steps.canonicalize_quantities(new):
+        if not update_kind.is_complete and steps.canonicalize_quantities(new, old):
             # Otherwise a value that was stored in another form would count as changed.
             quantities.canonicalize(old)
         if update_kind.status:
@@ -234,13 +235,21 @@ class ObjectUpdater:
         operation = STATUS if update_kind.status else UPDATE
         write = WriteAttributes(steps.kind, operation, user, new, copy_of(old), dry_run=dry_run)
         await steps.admit(write)
+        violations = self._violations(new, old, update_kind)
+        if violations and strategy.keeps_stored_violations:
+            # An older release may have accepted the object. It stays writable, or even its finalizers would stay.
+            violations = added_violations(violations, self._violations(old, old, update_kind))
+        steps.raise_if_invalid(new, violations)
+        return write
+
+    def _violations(self, new: Any, old: Any, update_kind: UpdateKind) -> list[FieldViolation]:
+        steps, strategy = self._steps, self._steps.strategy
         violations = meta.validate_update(new.metadata, old.metadata)
         if update_kind.status:
             violations += strategy.validate_status_update(new, old)
         elif not update_kind.internal:
             violations += steps.validate(new) + strategy.validate_update(new, old)
-        steps.raise_if_invalid(new, violations)
-        return write
+        return violations
 
     async def _store(
         self, stored: Stored, old: Any, new: Any, reservations: list[CreateKey], guard: WriteGuard | None

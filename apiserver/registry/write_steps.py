@@ -104,13 +104,15 @@ class WriteSteps:
             self.canonicalize_quantities(obj)
             self.strategy.default(obj)
 
-    def canonicalize_quantities(self, obj: Any) -> bool:
+    def canonicalize_quantities(self, obj: Any, old: Any | None = None) -> bool:
         """Write quantities in canonical form, before anything calculates with them; return whether any changed.
 
         Raises:
-            InvalidObject: a quantity cannot be parsed; the error also lists all other violations.
+            InvalidObject: a quantity cannot be parsed, unless `old` has it too; the error lists all other violations.
         """
         outcome = quantities.canonicalize(obj)
+        if outcome.violations and old is not None and self.strategy.keeps_stored_violations:
+            outcome.violations = added_violations(outcome.violations, quantities.canonicalize(copy_of(old)).violations)
         if outcome.violations:
             fields = {violation.field for violation in outcome.violations}
             self.strategy.default(obj)
@@ -188,6 +190,12 @@ class WriteSteps:
         except KeyChanged as error:
             return error
         return WriteResult(obj, revision, warnings)
+
+
+def added_violations(found: list[FieldViolation], stored: list[FieldViolation]) -> list[FieldViolation]:
+    """Return the violations of an update without those that the stored object has."""
+    known = set(stored)
+    return [violation for violation in found if violation not in known]
 
 
 async def commit(guard: WriteGuard | None, write: Callable[[Sequence[ReplaceKey]], Awaitable[int]]) -> int:

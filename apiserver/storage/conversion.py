@@ -107,13 +107,13 @@ class ConvertingStorage(DelegatingStorage):
 
 
 class KindConversionStorage(ConvertingStorage):
-    """Shows the objects of one kind as another kind."""
+    """Converts each object by itself: to another kind, or to the same kind with defaults."""
 
     def __init__(self, storage: Storage, from_stored: Conversion, to_stored: Conversion) -> None:
         """Create a storage.
 
         Args:
-            storage: the storage of the other kind.
+            storage: the storage of the unconverted objects.
             from_stored: converts the bytes of a stored object.
             to_stored: converts an object's bytes for the store.
         """

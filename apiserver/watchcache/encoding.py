@@ -12,8 +12,8 @@ from functools import lru_cache
 from steersman.meta.v1.requests_pb2 import BOOKMARK
 
 # Tags of the fields `metadata` in every object, `resource_version` in ObjectMeta, and of the fields of a watch event.
-_METADATA_TAG = b"\x0a"
-_RESOURCE_VERSION_TAG = b"\x32"
+METADATA_TAG = b"\x0a"
+RESOURCE_VERSION_TAG = b"\x32"
 _TYPE_TAG = b"\x08"
 _OBJECT_TAG = b"\x12"
 _REVISION_TAG = b"\x1a"
@@ -34,15 +34,15 @@ def varint(number: int) -> bytes:
 def with_resource_version(stored: bytes, revision: int) -> bytes:
     """Return an object's bytes with its resource version."""
     text = b"%d" % revision
-    version = b"%b%c%b" % (_RESOURCE_VERSION_TAG, len(text), text)
-    if not stored.startswith(_METADATA_TAG):
-        return b"%b%b%b%b" % (_METADATA_TAG, varint(len(version)), version, stored)
-    start, length = _read_varint(stored, 1)
+    version = b"%b%c%b" % (RESOURCE_VERSION_TAG, len(text), text)
+    if not stored.startswith(METADATA_TAG):
+        return b"%b%b%b%b" % (METADATA_TAG, varint(len(version)), version, stored)
+    start, length = read_varint(stored, 1)
     end = start + length
-    return b"%b%b%b%b%b" % (_METADATA_TAG, varint(length + len(version)), stored[start:end], version, stored[end:])
+    return b"%b%b%b%b%b" % (METADATA_TAG, varint(length + len(version)), stored[start:end], version, stored[end:])
 
 
-def _read_varint(data: bytes, index: int) -> tuple[int, int]:
+def read_varint(data: bytes, index: int) -> tuple[int, int]:
     """Decode the varint at an index; return the index after it, and the number."""
     number = shift = 0
     while True:

@@ -14,7 +14,7 @@ from steersman.rules.conditions import condition
 from steersman.rules.int_or_string import scaled_value
 from steersman.rules.revisions import HISTORY, REVISION, revision_of
 
-from controllers.deployment.template import HASH_LABEL, equal_ignoring_hash, without_hash
+from controllers.deployment.template import HASH_LABEL, equal_ignoring_defaults, equal_ignoring_hash, without_hash
 from controllers.ownership.template import hash_of, named_by_hash
 
 DESIRED = "deployment.kubernetes.io/desired-replicas"
@@ -94,10 +94,10 @@ def _oldest_first(replica_sets: Sequence[ReplicaSet]) -> list[ReplicaSet]:
 
 def newest_replica_set(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> ReplicaSet | None:
     """Return the ReplicaSet of the current template; the oldest if there are several."""
-    return next(
-        (rs for rs in _oldest_first(replica_sets) if equal_ignoring_hash(rs.spec.template, deployment.spec.template)),
-        None,
-    )
+    ordered, template = _oldest_first(replica_sets), deployment.spec.template
+    # The second comparison is slower, and only needed after an upgrade.
+    matches = (equal_ignoring_hash, equal_ignoring_defaults)
+    return next((rs for match in matches for rs in ordered if match(rs.spec.template, template)), None)
 
 
 def plan(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> list[Action]:

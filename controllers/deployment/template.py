@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from steersman.rules.templates import is_stored_form
+
 HASH_LABEL = "pod-template-hash"
 
 
@@ -16,5 +18,10 @@ def without_hash(template: Any) -> Any:
 
 
 def equal_ignoring_hash(one: Any, other: Any) -> bool:
-    """Return whether two templates create the same pods."""
+    """Return whether two templates are equal, except for the pod-template-hash label."""
     return bool(without_hash(one) == without_hash(other))
+
+
+def equal_ignoring_defaults(stored: Any, template: Any) -> bool:
+    """Return whether a ReplicaSet's template is a Deployment's, with the defaults of any release."""
+    return is_stored_form(without_hash(stored), without_hash(template))

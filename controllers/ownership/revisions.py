@@ -14,6 +14,7 @@ from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.core.v1.pod_pb2 import PodTemplateSpec
 from steersman.manifests import codec
 from steersman.rules.defaults.pod import pod_spec
+from steersman.rules.templates import is_stored_form
 
 from controllers.ownership.template import hash_of, named_by_hash
 
@@ -53,7 +54,7 @@ def find(revisions: Sequence[ControllerRevision], template: PodTemplateSpec) -> 
     # Compare with current defaults, so that new defaults in a later version of this program start no rollout.
     for revision in reversed(revisions):
         try:
-            if template_of(revision) == template:
+            if is_stored_form(template_of(revision), template):
                 return revision
         except ValueError:
             continue

@@ -136,11 +136,10 @@ class ManifestFolder:
                 kind = type(manifest.obj).__name__
                 problems.append(f"{manifest.place}: kind {kind}: only pods can run without the apiserver")
                 continue
-            pod = static_pod.with_defaults(manifest.obj)
-            violations = static_pod.violations(pod)
+            violations = static_pod.violations(static_pod.with_defaults(manifest.obj))
             problems += [f"{manifest.place_of(each.field)}: {each}" for each in violations]
             if not violations:
-                pods.append(static_pod.static_pod(pod, self._node_name, str(path)))
+                pods.append(static_pod.static_pod(manifest.obj, self._node_name, str(path)))
         if problems and before is not None:
             valid = {_key(pod) for pod in pods}
             pods += [pod for pod in before.pods if _key(pod) not in valid]

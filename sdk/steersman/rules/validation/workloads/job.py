@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Any
 
 from steersman.errors import FieldViolation
+from steersman.rules.templates import is_stored_form
 from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import not_negative, one_of, unchanged
 from steersman.rules.validation.names import show, violation
@@ -218,7 +219,8 @@ def job_update(new: Any, old: Any) -> list[FieldViolation]:
     if not same and not (elastic and is_.HasField("completions")):
         found += violation("spec.completions", "is immutable, except together with parallelism in an indexed job")
     frozen = not _may_be_placed(old)
-    if _template(is_.template, frozen=frozen) != _template(was.template, frozen=frozen):
+    before, after = _template(was.template, frozen=frozen), _template(is_.template, frozen=frozen)
+    if before != after and not is_stored_form(before, after):
         found += violation("spec.template", "is immutable, except for scheduling fields while the job is suspended")
     return found
 
