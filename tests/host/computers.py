@@ -139,13 +139,9 @@ class Computer:
         return done.out
 
     def install(self, build: Path) -> None:
-        """Replace Steersman's code by that of another build, until `upgrade`."""
+        """Replace Steersman's code by that of another build, as pip does. Running services keep theirs."""
         for package in PACKAGES:
             assert self.run("mount", "--bind", str(build / package), str(ROOT / package)).code == 0
-
-    def upgrade(self) -> None:
-        """Replace Steersman's code by the newest, as pip does. Running services keep theirs."""
-        assert self.run("umount", *(str(ROOT / package) for package in PACKAGES)).code == 0
 
     def cut_power(self) -> None:
         """End all processes at once."""
@@ -155,15 +151,25 @@ class Computer:
             eventually_sync(lambda: self._cable not in run("ip", "-n", self.switch, "-brief", "link"), 20)
 
 
-def earlier_build(folder: Path) -> Path:
-    """Make a folder with an earlier build: commit $UPGRADE_FROM, by default the last release."""
+def earlier_build(folder: Path, commit: str = "") -> Path:
+    """Make a folder with an earlier build: a commit, else $UPGRADE_FROM, else the last release."""
     git = ("git", "-C", ROOT)
-    commit = os.environ.get("UPGRADE_FROM") or releases()[-1].commit
+    commit = commit or os.environ.get("UPGRADE_FROM") or releases()[-1].commit
     folder.mkdir()
     archive = folder.with_suffix(".tar")
     run(*git, "archive", "--output", archive, commit)
     run("tar", "-xf", archive, "-C", folder)
     run(sys.executable, folder / "tools" / "generate.py", timeout_s=300)
+    return folder
+
+
+def copy_current_build(folder: Path) -> Path:
+    """Replace the code in a folder by this checkout's. Its files are new, as after `git pull` or `pip install`."""
+    for package in PACKAGES:
+        shutil.rmtree(folder / package, ignore_errors=True)
+        shutil.copytree(
+            ROOT / package, folder / package, copy_function=shutil.copy, ignore=shutil.ignore_patterns("__pycache__")
+        )
     return folder
 
 

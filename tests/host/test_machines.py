@@ -9,10 +9,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+import steersman
+from steer.packages.helm import PROGRAM as HELM
 from steersman.pki import Authority
 
 from host.membership.join_token import JoinToken, point
-from tests.host.computers import Computer, computers, earlier_build, run_at_switch
+from tests.host.computers import Computer, computers, copy_current_build, earlier_build, run_at_switch
 from tests.support.eventually import eventually_sync
 from tests.support.installations import ready_nodes, tokens
 
@@ -20,6 +22,8 @@ pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 EXAMPLE = ROOT / "examples" / "web.yaml"
+CHART = Path(__file__).with_name("chart")
+PLAIN_HELM = ROOT / "tests" / "cli" / "packages" / "plain_helm.sh"
 NGINX_MODULES = "/usr/lib/nginx/modules"
 
 
@@ -133,7 +137,23 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tm
         assert ready_nodes(b) == {"b", "c", "d"}
 
 
-def test_clients_do_not_notice_an_upgrade(tmp_path: Path) -> None:
+def workloads(computer):
+    """Return the containers of each pod with their restarts, and the revisions of all workloads."""
+    items = json.loads(computer.steer("get", "pods,replicasets,controllerrevisions", "-o", "json"))["items"]
+    containers = {
+        each["metadata"]["uid"]: [
+            (status.get("containerID"), status.get("restartCount", 0), [*status["state"]])
+            for status in each["status"].get("containerStatuses", ())
+        ]
+        for each in items
+        if each["kind"] == "Pod"
+    }
+    return containers, {(each["metadata"]["name"], each.get("revision")) for each in items if each["kind"] != "Pod"}
+
+
+def test_an_upgrade_restarts_no_pod_and_clients_do_not_notice_it(tmp_path: Path, monkeypatch) -> None:
+    # The chart has no template expressions.
+    monkeypatch.setenv(HELM, str(PLAIN_HELM))
     with computers(tmp_path, "a", "b", "c") as (a, b, c):
         build = earlier_build(tmp_path / "earlier")
         for each in (a, b, c):
@@ -143,7 +163,11 @@ def test_clients_do_not_notice_an_upgrade(tmp_path: Path) -> None:
         c.steer("join", a.address, control)
         assert c.steer("store", "member", "list").count("voter") == 3
         c.steer("apply", "-f", str(EXAMPLE))
-        c.steer("wait", "deploy/web", "--for", "condition=Available", "--timeout", "60s")
+        c.steer("install", "shop", str(CHART))
+        # Three of the Deployment, three of the DaemonSet, and one each of the StatefulSet and the Job.
+        eventually_sync(lambda: c.steer("get", "pods").count("1/1") == 8, 90)
+        c.steer("exec", "db-0", "--", "sh", "-c", "echo kept >/data/file")
+        containers, revisions = workloads(c)
         service = c.steer("get", "service", "web", "-o", "jsonpath={.spec.clusterIP}").strip()
         eventually_sync(lambda: answers(c, service), 30)
         # Clients of the earlier version.
@@ -152,8 +176,9 @@ def test_clients_do_not_notice_an_upgrade(tmp_path: Path) -> None:
         reader = c.start(sys.executable, str(programs / "traffic.py"), f"http://{service}/cgi-bin/index.cgi", "0.02")
         for program in (writer, reader):
             assert program.stdout is not None and program.stdout.readline() == "started\n"
+        current = copy_current_build(tmp_path / "current")
         for replicas, each in enumerate((a, b, c), 4):
-            each.upgrade()
+            each.install(current)
             each.steer("restart")
             # Both versions work together.
             c.steer("scale", "deploy/web", "--replicas", str(replicas))
@@ -161,6 +186,15 @@ def test_clients_do_not_notice_an_upgrade(tmp_path: Path) -> None:
         written, read = (json.loads(program.communicate("", timeout=60)[0]) for program in (writer, reader))
         assert written["count"] > 100 and not written["failures"] and not written["lost"], written
         assert read["sent"] > 100 and not read["failed"], read
+
+        reported = c.steer("get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.kubeletVersion}")
+        assert reported.split() == [f"steersman-{steersman.__version__}"] * 3
+        c.steer("upgrade", "shop", str(CHART))
+        c.steer("label", "deploy/web", "statefulset/db", "daemonset/agent", "job/import", "pvc/data-db-0", "new=yes")
+        assert c.steer("exec", "db-0", "--", "cat", "/data/file") == "kept\n"
+        containers_now, revisions_now = workloads(c)
+        assert ({uid: containers_now.get(uid) for uid in containers}, revisions_now) == (containers, revisions)
+        assert len(containers_now) == len(containers) + 3
 
 
 def test_a_cluster_is_restored_from_its_backup_on_another_computer(tmp_path: Path) -> None:
