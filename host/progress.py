@@ -38,6 +38,10 @@ class Progress:
             mark = "✓" if ended_well else "✗"
             self._line(f"{mark} {text}  {time.monotonic() - began:.1f} s", final=True)
 
+    def warn(self, text: str) -> None:
+        """Show a warning between two steps."""
+        self._line(f"warning: {text}", final=True)
+
     def _spin(self, text: str, began: float, done: threading.Event) -> None:
         frame = 0
         while not done.wait(0.1):

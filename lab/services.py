@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from ipaddress import IPv4Address
+
+import steersman
 
 from host.addons import catalog
 from host.machine import Machine
-from host.services import command_lines
+from host.services import command_lines, supervisor
 from host.services.command_lines import ControlPlane, Networks, Node, python, tls
 from host.services.program import Program
 from lab import addons, registry
@@ -22,6 +25,17 @@ EVICTION = (
     "--image-gc-high-threshold=98",
     "--image-gc-low-threshold=97",
 )
+
+
+def configure(machine: Machine, programs: Sequence[Program], settings: LabSettings) -> None:
+    """Write the configuration of a machine's supervisor, for this build."""
+    text = supervisor.configuration(machine, programs, log_level=settings.log_level, build=steersman.__version__)
+    machine.supervisor_config.write_text(text)
+
+
+def is_of_other_build(machine: Machine) -> bool:
+    """Return whether another build of Steersman has configured a machine last."""
+    return supervisor.is_of_other_build(machine, steersman.__version__)
 
 
 def store_members(lab: Lab) -> dict[str, IPv4Address]:

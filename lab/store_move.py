@@ -75,8 +75,7 @@ def _run_only(lab: Lab, settings: LabSettings, names: Collection[str]) -> None:
     """Stop all services of the control planes but some."""
     for control in lab.controls:
         programs = [each for each in services.control_programs(lab, control, settings) if each.name in names]
-        text = supervisor.configuration(control, programs, log_level=settings.log_level)
-        control.supervisor_config.write_text(text)
+        services.configure(control, programs, settings)
         update = supervisor.read_changes(control)
         if update is not None:
             supervisor.restart(update)

@@ -26,7 +26,7 @@ from host.runtime import containerd
 from host.services import readiness, supervisor
 from host.services.program import Program
 from host.subprocesses import CommandFailed
-from lab import certificates, gateway, network, registry, services, state_file, uplink
+from lab import certificates, first_release, gateway, network, registry, services, state_file, uplink
 from lab.layout import Lab
 from lab.machines import power, process_tree
 from lab.state_file import LabSettings
@@ -49,11 +49,13 @@ class Changes:
         started: names of the machines that did not run.
         restarted: services that ran with other settings, "control/apiserver".
         missing_controls: number of control planes without which the store has no majority; 0: the cluster answers.
+        is_upgrade: whether another build has started the lab last.
     """
 
     started: Sequence[str] = ()
     restarted: Sequence[str] = field(default=())
     missing_controls: int = 0
+    is_upgrade: bool = False
 
     def __bool__(self) -> bool:
         return bool(self.started or self.restarted)
@@ -69,6 +71,9 @@ def bring_up(
 ) -> Changes:
     """Start a lab with its existing certificates and data. Idempotent, also after a failure at any point.
 
+    Services that run another build are restarted in this one, one control plane after the other and then the nodes.
+    Their pods run on.
+
     Args:
         lab: the lab.
         settings: how it is to run.
@@ -78,11 +83,14 @@ def bring_up(
         only: the machines to start; all by default.
 
     Raises:
+        LabTooOld: the lab runs a release from which it cannot be upgraded. Nothing has been changed.
         LabFailed: a part did not come up in time.
         CommandFailed: a program that was needed failed.
     """
     since = datetime.now(UTC).replace(microsecond=0)
     chosen = list(lab.machines if only is None else only)
+    first_release.migrate(lab)
+    is_upgrade = any(map(services.is_of_other_build, lab.machines))
     with progress.step(f"network of {lab.count} nodes, certificates"):
         cut_off, reconfigured = _lay_out(lab, settings)
     for machine in lab.machines:
@@ -100,14 +108,17 @@ def bring_up(
         [machine.name for machine in started],
         [f"{update.machine.name}/{service}" for update in updates for service in update.services],
         max(0, lab.control_planes // 2 + 1 - running_controls),
+        is_upgrade,
     )
+    upgraded = [update.machine for update in updates if is_upgrade]
     proxies = uplink.proxies(os.environ)
     with process_tree.Launcher() as launcher:
         if started:
             launcher.load()
         _set_uplink(lab, settings, proxies)
         if changes:
-            with progress.step(f"starting {', '.join((*changes.started, *changes.restarted))}"):
+            names = [f"{machine.name} in the new version" for machine in upgraded] or changes.restarted
+            with progress.step(f"starting {', '.join((*changes.started, *names))}"):
                 for machine in started:
                     process_tree.end(machine, grace_s=0)
                     if machine != lab.control:
@@ -116,10 +127,13 @@ def bring_up(
                     launcher.start(machine, proxies.environment)
                 for update in updates:
                     supervisor.restart(update)
-                nodes = [node for node in lab.nodes if node in started]
-                _in_parallel(_equip, nodes)
+                    if is_upgrade and update.machine in lab.controls and not changes.missing_controls:
+                        # The other control planes serve meanwhile.
+                        runner.run(_all_ready(lab, [update.machine], since))
+                awaited = [*started, *upgraded]
+                _in_parallel(_equip, [node for node in lab.nodes if node in awaited])
                 if not changes.missing_controls:
-                    runner.run(_all_ready(lab, started, since))
+                    runner.run(_all_ready(lab, awaited, since))
     if changes or not _is_configured(lab, config):
         certificates.write_admin(lab, config)
     return changes
@@ -150,17 +164,12 @@ def _lay_out(lab: Lab, settings: LabSettings) -> tuple[set[str], dict[str, list[
         given = registry.of_node(lab, node, settings)
         if containerd.configure(node, lower_oom_score=lower_oom_score, registries=given):
             reconfigured[node.name].append("containerd")
-        _configure(node, services.node_programs(lab, node, settings), settings)
+        services.configure(node, services.node_programs(lab, node, settings), settings)
     for control in lab.controls:
-        _configure(control, services.control_programs(lab, control, settings), settings)
+        services.configure(control, services.control_programs(lab, control, settings), settings)
     if settings.registry_port and registry.write_files(lab, settings):
         reconfigured[lab.control.name].append(registry.CACHE)
     return cut_off, reconfigured
-
-
-def _configure(machine: Machine, programs: list[Program], settings: LabSettings) -> None:
-    text = supervisor.configuration(machine, programs, log_level=settings.log_level)
-    machine.supervisor_config.write_text(text)
 
 
 def _set_uplink(lab: Lab, settings: LabSettings, proxies: uplink.Proxies) -> None:
@@ -171,7 +180,7 @@ def _set_uplink(lab: Lab, settings: LabSettings, proxies: uplink.Proxies) -> Non
     if not settings.offline:
         programs.append(Program(uplink.PROGRAM, uplink.command(lab, proxies)))
     before = machine.supervisor_config.read_text() if machine.supervisor_config.exists() else ""
-    _configure(machine, programs, settings)
+    services.configure(machine, programs, settings)
     is_current = before == machine.supervisor_config.read_text() and supervisor.is_running(machine)
     if not is_current or not (settings.offline or network.has_default_route(lab.control)):
         process_tree.end(machine, grace_s=END_GRACE_S)

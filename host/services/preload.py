@@ -19,7 +19,10 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+import steersman
 from steersman.server.imports import without_collector
+
+from host.services.program import BUILD_VARIABLE
 
 # The services of a machine, each with a module that imports nearly all of its code.
 SERVICES = {
@@ -99,6 +102,8 @@ def run(words: Sequence[str], environment: Mapping[str, str]) -> None:
     if program not in _loaded:
         return
     if _at_start(environment) != _at_start(os.environ) or _has_changed(_loaded[program]):
+        return
+    if environment.get(BUILD_VARIABLE, steersman.__version__) != steersman.__version__:
         return
     if not show_command_line(command):
         return

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 
 # As in Kubernetes: the services of a node go last, and before them critical pods, such as those of a control plane.
 NODE_OOM_SCORE_ADJ, CONTROL_OOM_SCORE_ADJ = -999, -997
+# In the environment of a service: the version of Steersman that it is to run.
+BUILD_VARIABLE = "STEERSMAN_BUILD"
 
 
 @dataclass(frozen=True)
@@ -27,10 +29,14 @@ class Program:
     niceness: int = 0
     oom_score_adj: int = 0
 
+    @property
+    def is_own(self) -> bool:
+        """Whether it is a service of Steersman, and not another program."""
+        return self.command[:2] == [sys.executable, "-m"]
+
     def words(self, log_level: str) -> list[str]:
         """Return the command line with the log level, which Steersman's own services take."""
-        is_own = self.command[:2] == [sys.executable, "-m"]
-        return [*self.command, f"--log-level={log_level}"] if is_own else self.command
+        return [*self.command, f"--log-level={log_level}"] if self.is_own else self.command
 
     def nice_words(self, log_level: str) -> list[str]:
         """Return the command line with its niceness, for service managers that have no setting for it."""

@@ -18,7 +18,7 @@ from host.deadline import Deadline
 from host.machine import Machine
 from host.services import oom_score
 from host.services.manager import ServiceManager
-from host.services.program import Program, ProgramState
+from host.services.program import BUILD_VARIABLE, Program, ProgramState
 from host.subprocesses import CommandFailed
 
 START_S, STOP_S = 20.0, 30.0
@@ -58,16 +58,31 @@ stdout_logfile_backups = 1
 """
 
 
-def configuration(machine: Machine, programs: Sequence[Program], *, log_level: str = "info") -> str:
-    """Return a machine's supervisor configuration; Steersman's services log at `log_level`."""
+def configuration(machine: Machine, programs: Sequence[Program], *, log_level: str = "info", build: str = "") -> str:
+    """Return a machine's supervisor configuration; Steersman's services log at `log_level`.
+
+    With `build`, a version of Steersman, `read_changes` reports its services as changed if they run another one.
+    """
     text = _SUPERVISOR.format(logs=machine.logs, home=machine.home, socket=machine.supervisor_socket)
     for program in programs:
         # A percent sign begins an expansion in supervisor's files.
         command = shlex.join(program.nice_words(log_level)).replace("%", "%%")
         text += _PROGRAM.format(name=program.name, command=command, logs=machine.logs, stop_wait_s=program.stop_wait_s)
-        if program.oom_score_adj:
-            text += f'environment = {oom_score.VARIABLE}="{program.oom_score_adj}"\n'
+        variables = [f'{oom_score.VARIABLE}="{program.oom_score_adj}"'] if program.oom_score_adj else []
+        if build and program.is_own:
+            variables.append(_build_variable(build))
+        if variables:
+            text += f"environment = {','.join(variables)}\n"
     return text
+
+
+def is_of_other_build(machine: Machine, build: str) -> bool:
+    """Return whether a machine has a configuration that was not written for a build."""
+    return machine.supervisor_config.exists() and _build_variable(build) not in machine.supervisor_config.read_text()
+
+
+def _build_variable(build: str) -> str:
+    return f'{BUILD_VARIABLE}="{build}"'
 
 
 class SupervisorAway(Exception):

@@ -36,6 +36,7 @@ def explained() -> Iterator[None]:
     from host.subprocesses import CommandFailed
     from lab.drivers.document import DocumentError
     from lab.drivers.driver import DriverError
+    from lab.first_release import LabTooOld
     from lab.gateway import ListenAddressError
     from lab.layout import LayoutError
     from lab.remote.cluster import RemoteFailed
@@ -50,6 +51,7 @@ def explained() -> Iterator[None]:
         ImageSourceError,
         LabBusy,
         LabFailed,
+        LabTooOld,
         LayoutError,
         ListenAddressError,
         Locked,
@@ -200,9 +202,10 @@ def up(
 ) -> None:
     """Start a cluster on this machine. Each node has its own network namespace.
 
-    Creates missing parts and starts stopped ones. Existing objects, data and certificates stay. The network of this
-    machine is not changed.
+    Creates missing parts, starts stopped ones, and upgrades services of another version while pods run on. Existing
+    objects, data and certificates stay. The network of this machine is not changed.
     """
+    import steersman
     from steersman.server import logs
 
     from host.commands.admin import explain_sudo
@@ -255,11 +258,13 @@ def up(
                     _move_store(known[0], known[1], settings, progress)
                 changes = bring_up(lab, settings, config, progress, runner)
                 before = LabSettings() if known is None else known[1]
-                if before.addons != settings.addons:
+                if before.addons != settings.addons or changes.is_upgrade:
                     write_objects(lab, before, settings, progress, runner)
             took = time.monotonic() - progress.started
             if known is None:
                 click.echo(f"The cluster {name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)
+            elif changes.is_upgrade:
+                click.echo(f"The cluster {name!r} runs version {steersman.__version__} after {took:.1f} s.", err=True)
             elif changes:
                 click.echo(f"The cluster {name!r} is up again after {took:.1f} s, with its objects and data.", err=True)
             else:
@@ -289,8 +294,9 @@ def _node_grace_s(given_s: float | None, patient: bool | None, before: LabSettin
 
 def _move_store(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progress) -> None:
     from host.services import supervisor
-    from lab import store_move
+    from lab import first_release, store_move
 
+    first_release.check_stopped(lab)
     if not all(map(supervisor.is_running, lab.controls)):
         raise CommandError(f"the cluster {lab.name!r} has to run for a change of its store; start it with: steer up")
     store_move.move(lab, settings, wanted, progress)

@@ -52,6 +52,8 @@ mount --bind "$2/cni-cache" /var/lib/cni
 mount --make-rshared /
 """
 CGROUPS = Path("/sys/fs/cgroup")
+# The module of a machine's first process, and its name in release 33aeb18.
+_SUPERVISORS = frozenset({b"host.services.supervisord", b"lab.supervisord"})
 
 
 class Launcher:
@@ -206,7 +208,7 @@ def _supervisors(path: Path) -> list[int]:
             continue
         with suppress(OSError):
             words = (entry / "cmdline").read_bytes().split(b"\0")
-            if b"host.services.supervisord" in words and Path(os.fsdecode(words[-2])).is_relative_to(path):
+            if not _SUPERVISORS.isdisjoint(words) and Path(os.fsdecode(words[-2])).is_relative_to(path):
                 found.append(int(entry.name))
     return found
 

@@ -92,7 +92,10 @@ class RemoteCluster:
             return self.recorded_settings(machine)
         version = json.loads(self.steer(machine, "version", "--client", "--output=json"))["clientVersion"]["version"]
         if version != steersman.__version__:
-            raise RemoteFailed(f"{machine.host}: has version {version}, and this computer {steersman.__version__}")
+            raise RemoteFailed(
+                f"{machine.host}: has version {version}, and this computer {steersman.__version__}; to upgrade it, run "
+                "./install.sh && steer restart there, in a clone at the same commit, control planes first"
+            )
         return self.recorded_settings(machine)
 
     def recorded_settings(self, machine: RemoteMachine) -> MachineSettings | None:
@@ -128,6 +131,12 @@ def bring_up(cluster: RemoteCluster, progress: Progress) -> tuple[list[str], Con
     with progress.step(f"asking {len(inventory.machines)} machines"):
         known = dict(zip(inventory.machines, cluster.on_each(inventory.machines, cluster.settings), strict=True))
     complete = [machine for machine, settings in known.items() if settings is not None and settings.is_complete]
+    for machine, found in known.items():
+        if found is not None and found.version != steersman.__version__:
+            progress.warn(
+                f"{machine.host} stays at version {found.version}; steer restart there upgrades it to "
+                f"{steersman.__version__}, control planes first"
+            )
     missing = [machine for machine in inventory.machines if machine not in complete]
     first = next((machine for machine in inventory.control_planes if machine in complete), inventory.control_planes[0])
     tokens: list[str] = []

@@ -72,7 +72,9 @@ def test_a_service_runs_in_the_process_that_has_its_modules(tmp_path: Path, load
     assert (done.returncode, done.stderr) == (1, "error: it has ended\n")
 
 
-@pytest.mark.parametrize("words", [("touch",), ("upgrade",), ("run", "LD_PRELOAD=/lib/other.so")])
+@pytest.mark.parametrize(
+    "words", [("touch",), ("upgrade",), ("run", "LD_PRELOAD=/lib/other.so"), ("run", "STEERSMAN_BUILD=0.0.1")]
+)
 def test_changed_code_and_other_libraries_need_a_new_interpreter(tmp_path: Path, words: tuple[str, ...]) -> None:
     done = run(tmp_path, *words, environment={})
     assert done.stdout.splitlines()[1:] == ["needs a new interpreter"]

@@ -7,7 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+import steersman
 
+from host.settings import FILE as SETTINGS_FILE
 from host.subprocesses import run
 from lab.drivers.document import DocumentError
 from lab.remote.inventory import read
@@ -72,7 +74,9 @@ def test_the_commands_of_a_lab_work_on_machines_that_ssh_reaches(tmp_path: Path)
         file.write_text("\n".join(lines) + "  # the last\n")
         assert f"added {a.address}, {b.address}, {c.address}" in steer("lab", "up", str(file))
         steer("lab", "add-node", str(file), f"root@{d.address}")
-        assert "nothing was changed" in steer("lab", "up", str(file))
+        d.run("sed", "-i", f"s/{steersman.__version__}/0.1.0/", str(SETTINGS_FILE))
+        again = run_at_switch(a, str(STEER), "lab", "up", str(file), environment=config)
+        assert "nothing was changed" in again.out and again.err.count("stays at version 0.1.0") == 1, again
         assert steer("get", "nodes").count(" Ready ") == 4
         assert steer("lab", "status", str(file)).count("of the cluster 'shop'") == 4
         assert f"{d.address}: d\n" in steer("lab", "run", str(file), "--", "hostname")
