@@ -105,15 +105,19 @@ def read(lab: Lab) -> tuple[Lab, LabSettings] | None:
     """Return the recorded lab with this name; None if there is none.
 
     Raises:
-        UnsupportedFormat: a newer release has written it.
+        UnsupportedFormat: a newer release has written it, or it is damaged.
     """
     try:
         recorded, settings = parse(lab.state.read_text(), lab.state)
         if format_version(lab.state) == 0:
             settings = _with_flags_of_version_0(lab, settings)
         return replace(recorded, name=lab.name, base=lab.base), settings
-    except (OSError, ValueError):
+    except OSError:
         return None
+    except ValueError as error:
+        # With default settings the lab might start without some nodes, or on another store.
+        reason = f"it is damaged ({error}). Repair it, or delete the lab and its data with steer down --name {lab.name}"
+        raise formats.UnsupportedFormat(lab.state, reason) from error
 
 
 def _with_flags_of_version_0(lab: Lab, settings: LabSettings) -> LabSettings:

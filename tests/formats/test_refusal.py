@@ -86,6 +86,17 @@ def test_commands_do_not_take_a_newer_lab_for_a_missing_one(words):
         assert contents(folder) == before
 
 
+def test_up_does_not_take_a_damaged_lab_for_a_missing_one():
+    with sample(formats.LAB_STATE) as folder:
+        Lab("shop", base=folder).state.write_text('{"name": "shop", "nodes": 3,}')
+        before = contents(folder)
+        done = run_steer(
+            folder / "config", "up", "--offline", "--name", "shop", environment={ROOT_VARIABLE: str(folder)}
+        )
+        assert done.code == 1 and "lab.json: it is damaged" in done.err and "steer down --name shop" in done.err
+        assert contents(folder) == before
+
+
 def test_a_newer_snapshot_of_a_lab_does_not_replace_the_lab():
     with sample(formats.LAB_STATE) as folder:
         lab, settings = state_file.read(Lab("shop", base=folder))
