@@ -28,7 +28,8 @@ class Usage:
 
     Attributes:
         at_s: the moment, on the monotonic clock.
-        busy_s: time of all cores that was spent working, waiting for a disk, or waiting for the hypervisor.
+        busy_s: time of all cores that was spent working, waiting for a disk, or waiting for the hypervisor. Only the
+            difference between two moments has a meaning.
         own_s: the part of it that the waiting process and its ended children have used.
         cores: number of cores.
     """
@@ -41,11 +42,16 @@ class Usage:
 
 def read_usage() -> Usage:
     """Return the CPU time of this machine until now."""
-    total, *others = Path("/proc/stat").read_text().splitlines()
-    # user, nice, system, idle, iowait, irq, softirq, steal
-    ticks = [int(word) for word in total.split()[1:9]]
-    busy_s = (sum(ticks) - ticks[3]) / os.sysconf("SC_CLK_TCK")
-    return Usage(time.monotonic(), busy_s, sum(os.times()[:4]), sum(line.startswith("cpu") for line in others))
+    return parse_usage(Path("/proc/stat").read_text(), time.monotonic(), sum(os.times()[:4]))
+
+
+def parse_usage(stat: str, at_s: float, own_s: float) -> Usage:
+    """Return the CPU time in the content of /proc/stat at a moment."""
+    total, *others = stat.splitlines()
+    cores = sum(line.startswith("cpu") for line in others)
+    # The kernel measures idle time with its clock, but counts busy time in ticks, and a virtual machine on a busy host
+    # misses many of them. The process's own time is measured too, and could then exceed all busy time.
+    return Usage(at_s, at_s * cores - int(total.split()[4]) / os.sysconf("SC_CLK_TCK"), own_s, cores)
 
 
 def idle_s(before: Usage, after: Usage) -> float:

@@ -7,7 +7,7 @@ from itertools import count
 import pytest
 from steersman.core.v1 import Node
 
-from host.deadline import STRETCH_MAX, Deadline, Usage, read_usage
+from host.deadline import STRETCH_MAX, Deadline, Usage, idle_s, parse_usage, read_usage
 from host.services.program import ProgramState
 from host.services.readiness import CrashLoops, why_not_ready
 
@@ -27,9 +27,19 @@ def test_only_idle_time_counts_towards_a_deadline(
 
 
 def test_the_usage_of_this_machine_includes_that_of_this_process() -> None:
-    usage = read_usage()
-    assert usage.busy_s >= usage.own_s > 0
-    assert usage.cores >= 1
+    before = read_usage()
+    while (after := read_usage()).own_s < before.own_s + 0.5:
+        pass
+    # Both are rounded to ticks.
+    assert after.busy_s - before.busy_s >= 0.4
+    assert after.cores >= 1
+
+
+def test_a_busy_virtual_machine_that_misses_ticks_makes_progress() -> None:
+    before = parse_usage("cpu  0 0 0 0 0 0 0 0\ncpu0 0\ncpu1 0\n", at_s=0, own_s=0)
+    # In ten seconds neither core was idle, and the kernel counted 3 s of work.
+    after = parse_usage("cpu  200 0 100 0 0 0 0 0\ncpu0 0\ncpu1 0\n", at_s=10, own_s=4)
+    assert idle_s(before, after) == 0
 
 
 def test_a_service_keeps_failing_when_it_was_started_several_times() -> None:
