@@ -33,8 +33,9 @@ visit_all() {
 }
 
 deadline=$(($(date +%s) + ${WITHIN_S:-300}))
-until visit_all; do
+until began=$(date +%s) && visit_all; do
     [ "$(date +%s)" -lt $deadline ] || { steer get nodes,pods,pvc -o wide; steer events; exit 1; }
-    sleep 2
+    # On an emulated machine, attempts without a pause take the CPU from the pods that they wait for.
+    sleep $(($(date +%s) - began + 1))
 done
 echo "every visitor sees $value"
