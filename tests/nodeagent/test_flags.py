@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import subprocess
 import sys
 from pathlib import Path
@@ -58,7 +59,7 @@ def test_every_flag_is_explained_and_mistakes_are_one_line(tmp_path: Path) -> No
     shown = subprocess.run([*command, "--help"], capture_output=True, text=True, check=True).stdout
     for action in parser()._actions:
         assert action.help, action.option_strings
-        assert action.option_strings[0] in shown
+        assert (action.option_strings[0] in shown) == (action.help != argparse.SUPPRESS)
     for arguments in (
         [],
         ["--insecure", "--bind-address", "0.0.0.0:10250", "--node-ip", "10.0.0.1"],

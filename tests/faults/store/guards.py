@@ -150,8 +150,8 @@ GUARDS = [
         "2",
         "term and vote outlive the files they were written to",
         "raft/log/wal.py",
-        "self._write(Frame(identity=self.identity, state=self.state))",
-        "self._write(Frame(identity=self.identity))",
+        "self._write(Frame(identity=self.identity, state=self.state, ",
+        "self._write(Frame(identity=self.identity, ",
         (f"{WAL}::test_deleting_old_segments_keeps_term_and_vote",),
     ),
     Guard(
