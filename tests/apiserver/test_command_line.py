@@ -39,6 +39,7 @@ async def steer(client_file: Path, *words: str) -> Result:
     return await asyncio.to_thread(CliRunner().invoke, cli, ["--config", str(client_file), *words])
 
 
+@pytest.mark.slow
 async def test_apply_get_and_describe_every_kind(client_file: Path) -> None:
     applied = await steer(client_file, "apply", "-f", str(FOLDER))
     assert applied.exit_code == 0, applied.output

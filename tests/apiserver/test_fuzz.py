@@ -138,6 +138,7 @@ async def hunt(api: Api, seeds: range) -> None:
     assert {"OK", "INVALID_ARGUMENT", "NOT_FOUND"} <= set(codes), codes
 
 
+@pytest.mark.slow
 async def test_no_rpc_breaks(served: Served, api: Api) -> None:
     await hunt(api, range(3))
     # The server still works.

@@ -165,6 +165,7 @@ async def seconds(write: Write, obj: Message) -> float:
     return time.process_time() - begun
 
 
+@pytest.mark.slow
 async def test_processing_time_is_linear(served: Served) -> None:
     """Each field by one of the writes in turn. All of them validate, and the rest of their work is generic."""
     await measure(served, lambda writes, index: [writes[index % len(writes)]])

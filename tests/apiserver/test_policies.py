@@ -178,6 +178,7 @@ async def test_an_expression_without_a_value_fails_as_the_policy_says(
         await api.deployments.create(deployment())
 
 
+@pytest.mark.slow
 async def test_the_validations_of_a_policy_are_limited_together(served: Served, api: Api) -> None:
     slow = {"expression": "lists.range(90).all(a, lists.range(100).all(b, a + b >= 0))"}
     await enforce(served, api, decoded(REPLICAS, validations=[slow] * 5_000))

@@ -64,6 +64,7 @@ def steer() -> Iterator[Steer]:
         yield run
 
 
+@pytest.mark.slow
 def test_a_definition_and_its_objects_can_be_in_one_manifest_in_any_order(steer: Steer) -> None:
     assert "backup.example.com/nightly created (server dry run)" in steer(
         "apply", "-f", "-", "--dry-run=server", stdin=MANIFEST

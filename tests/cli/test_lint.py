@@ -62,6 +62,7 @@ def spoiled(data: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, 
 
 
 @pytest.mark.parametrize("document", manifests.documents(), ids=manifests.label)
+@pytest.mark.slow
 def test_lint_applies_the_validation_of_the_apiserver(document: dict[str, Any]) -> None:
     compared = 0
     for _, data in [((), document), *spoiled(document)]:

@@ -108,6 +108,7 @@ def assert_good(file: CertificateFile, now: datetime) -> None:
         assert certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc, (file.path, now)
 
 
+@pytest.mark.slow
 async def test_no_certificate_expires_in_ten_years(
     served: Served, calendar: Calendar, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -351,6 +351,7 @@ async def events_of(api: Api) -> set[str]:
     return {event.reason for event in found if event.involved_object.kind == "HorizontalPodAutoscaler"}
 
 
+@pytest.mark.slow
 def test_a_deployment_grows_at_once_and_shrinks_after_five_minutes() -> None:
     async def scenario(plane: ControlPlane, load: Load) -> None:
         api = plane.api
@@ -481,6 +482,7 @@ class Queue:
         return [Fraction(100) for _ in metrics]
 
 
+@pytest.mark.slow
 def test_scaling_survives_a_kill_after_any_write(kill_every: int) -> None:
     def setup(manager: Manager) -> None:
         ReplicaSetController(manager)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
 from steersman import errors, testing, until
 from steersman.client import Api
 from steersman.core.v1 import Node, Pod, Taint
@@ -89,6 +90,7 @@ async def refuse(api: Api) -> None:
                 continue
 
 
+@pytest.mark.slow
 def test_a_pod_that_its_node_refuses_is_not_replaced_without_end() -> None:
     async def main() -> None:
         async with testing.control_plane("controllers") as plane:

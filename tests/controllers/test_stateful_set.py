@@ -169,6 +169,7 @@ def test_a_partition_updates_some_pods_and_holds_when_one_dies() -> None:
     in_virtual_time(scenario)
 
 
+@pytest.mark.slow
 def test_a_broken_update_is_rolled_back_without_help() -> None:
     async def scenario(plane: ControlPlane) -> None:
         api = plane.api
@@ -203,6 +204,7 @@ def test_a_broken_update_is_rolled_back_without_help() -> None:
         ("Delete", "Delete", 1, 0),
     ],
 )
+@pytest.mark.slow
 def test_claims_follow_the_retention_policy(
     when_deleted: str, when_scaled: str, after_scaling: int, after_deletion: int
 ) -> None:
@@ -227,6 +229,7 @@ def test_claims_follow_the_retention_policy(
     in_virtual_time(scenario)
 
 
+@pytest.mark.slow
 def test_claims_of_pods_below_a_new_first_ordinal_are_deleted_as_after_scaling() -> None:
     async def scenario(plane: ControlPlane) -> None:
         api = plane.api
@@ -246,6 +249,7 @@ def test_claims_of_pods_below_a_new_first_ordinal_are_deleted_as_after_scaling()
     in_virtual_time(scenario)
 
 
+@pytest.mark.slow
 def test_a_deleted_claim_of_a_waiting_pod_is_created_again() -> None:
     async def scenario(plane: ControlPlane) -> None:
         await plane.api.statefulsets.create(with_claims(stateful_set(1)))

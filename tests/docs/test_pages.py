@@ -32,6 +32,7 @@ def test_programs_of_the_documentation_print_the_documented_output(
         assert printed == program.output
 
 
+@pytest.mark.slow
 def test_programs_of_the_documentation_have_correct_types(tmp_path: Path) -> None:
     for program in PROGRAMS:
         (tmp_path / re.sub(r"\W", "_", str(program))).with_suffix(".py").write_text(program.text)

@@ -18,6 +18,7 @@ PROGRAMS = [program for program in (*programs("docs"), *released_programs()) if 
 
 
 @pytest.mark.parametrize("program", PROGRAMS, ids=str)
+@pytest.mark.slow
 def test_programs_of_the_documentation_print_the_documented_output(
     program: Program, cluster: World, tmp_path: Path
 ) -> None:

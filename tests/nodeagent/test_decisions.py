@@ -313,6 +313,7 @@ def test_a_path_needs_the_values_of_its_variables() -> None:
 
 
 @given(st.text())
+@pytest.mark.slow
 def test_text_without_dollars_stays(text: str) -> None:
     plain = text.replace("$", "")
     assert env.expand(plain, {"A": "1"}) == plain

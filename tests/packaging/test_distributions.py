@@ -82,6 +82,7 @@ class Environment:
         return done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_the_sdk_and_steer_come_with_what_they_need_and_no_more(wheels: tuple[Path, Path], tmp_path: Path) -> None:
     assert packages(wheels[0]) == {"steersman", "grpcwire", "steer"}
     environment = Environment(tmp_path / "sdk", wheels[0])

@@ -394,6 +394,7 @@ def test_rules_about_other_pods_equal_those_of_the_reference(drawn: tuple[World,
     nodes(),
     st.randoms(use_true_random=False),
 )
+@pytest.mark.slow
 def test_cached_verdicts_are_updated_by_every_event(
     world: World, incoming: list[Pod], arriving: list[Pod], later: list[Node], order: random.Random
 ) -> None:

@@ -161,6 +161,7 @@ async def hanging(request: JudgeRequest) -> JudgeResponse:
         (hanging, "Deadline Exceeded"),
     ],
 )
+@pytest.mark.slow
 async def test_a_pod_waits_until_its_extender_returns_a_valid_answer(
     plane: ControlPlane, extender: RunningExtender, judge: Judge, words: str
 ) -> None:

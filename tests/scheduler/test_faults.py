@@ -45,6 +45,7 @@ def checked(pods: list[Pod]) -> Counter[str]:
 
 
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.long)])
+@pytest.mark.slow
 async def test_no_node_is_overcommitted_when_schedulers_are_killed(tmp_path: Path, seed: int) -> None:
     order = random.Random(seed)
     async with ControlPlane(tmp_path) as plane, plane.connect() as api:

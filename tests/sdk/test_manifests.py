@@ -163,6 +163,7 @@ def test_text_that_is_no_manifest(content: str, line: int, words: str) -> None:
     assert words in caught.value.reason
 
 
+@pytest.mark.slow
 def test_aliases_are_followed_and_cannot_explode() -> None:
     [document] = text.documents("a: &x {b: 1}\nc: *x\nd:\n  <<: *x\n  e: 2\n")
     assert document.data == {"a": {"b": 1}, "c": {"b": 1}, "d": {"b": 1, "e": 2}}

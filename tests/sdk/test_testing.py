@@ -98,6 +98,7 @@ async def test_a_fake_node_confirms_the_deletion_of_pods() -> None:
         await plane.api.pods.wait("web", until.deleted(), timeout_s=30)
 
 
+@pytest.mark.slow
 async def test_a_control_plane_cancelled_during_its_start_leaves_no_tasks() -> None:
     async def begin() -> None:
         async with testing.control_plane() as plane:

@@ -52,6 +52,7 @@ def judge(kind: kinds.Kind, seed: int) -> None:
 
 
 @pytest.mark.parametrize("kind", list(kinds.every()), ids=str)
+@pytest.mark.slow
 def test_rules_never_fail(kind: kinds.Kind) -> None:
     for seed in range(40):
         judge(kind, seed)

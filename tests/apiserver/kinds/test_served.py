@@ -26,6 +26,7 @@ def made_of(document: dict[str, Any]) -> Any:
 
 
 @pytest.mark.parametrize("document", EVERY, ids=manifests.label)
+@pytest.mark.slow
 async def test_from_its_manifest_to_its_end(api: Api, document: dict[str, Any]) -> None:
     wanted = made_of(document)
     kind = kinds.of(wanted)
@@ -54,6 +55,7 @@ async def test_from_its_manifest_to_its_end(api: Api, document: dict[str, Any]) 
 
 
 @pytest.mark.parametrize("kind", [kind for kind in kinds.every() if kind.has_status], ids=str)
+@pytest.mark.slow
 async def test_a_new_object_has_no_status_from_the_client(api: Api, kind: kinds.Kind) -> None:
     if kind.kind in ELSEWHERE | {"Node"}:
         pytest.skip("registers with its status")

@@ -134,6 +134,7 @@ async def test_a_repeated_deletion_spares_a_new_object(lossy: tuple[EtcdStorage,
     assert found is not None and found.value == b"new"
 
 
+@pytest.mark.slow
 async def test_a_frozen_member_is_left(tmp_path: Path) -> None:
     frozen, healthy = StoreProcess(tmp_path / "frozen"), StoreProcess(tmp_path / "healthy")
     channels = open_channels(

@@ -36,6 +36,7 @@ async def reasons(plane: ControlPlane) -> list[str]:
     return [event.reason for event in await plane.api.events.list() if event.involved_object.name == "tick"]
 
 
+@pytest.mark.slow
 def test_jobs_start_when_they_are_due_and_only_the_last_ones_stay() -> None:
     async def scenario(plane: ControlPlane) -> None:
         await plane.api.cronjobs.create(cron_job(successful_jobs_history_limit=2))

@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine
 from itertools import pairwise
 from typing import Any
 
+import pytest
 from steersman import testing, until
 from steersman.rules.conditions import condition, has_condition, job_end
 from steersman.testing import ControlPlane, run_virtual
@@ -155,6 +156,7 @@ def test_an_external_controller_is_left_alone() -> None:
     run(scenario)
 
 
+@pytest.mark.slow
 def test_an_enormous_parallelism_creates_no_more_pods_than_can_wait() -> None:
     async def scenario(plane: ControlPlane) -> None:
         await plane.api.jobs.create(job(parallelism=10**9))

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from steersman.client import Api
 from steersman.controller.manager import Manager
 from steersman.rules.conditions import job_end
@@ -43,6 +44,7 @@ def working(**spec: Any) -> Callable[[Api, str], Any]:
     return scenario
 
 
+@pytest.mark.slow
 def test_a_job_survives_a_kill_after_any_write(kill_every: int) -> None:
     expected = ("Complete", 7, 2, "", 9)
     assert run_with_kills(jobs, working(completions=7, parallelism=2), every=kill_every) == expected

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
 from steersman import errors
 from steersman.client import Api
 from steersman.controller.manager import Manager
@@ -63,5 +64,6 @@ async def copy_and_delete(api: Api, namespace: str) -> tuple[int, int, int, int]
     return *before, len(driver.volumes), len(driver.snapshots)
 
 
+@pytest.mark.slow
 def test_volumes_survive_a_kill_after_any_write(kill_every: int) -> None:
     assert run_with_kills(volumes, copy_and_delete, every=kill_every) == (2, 1, 0, 0)

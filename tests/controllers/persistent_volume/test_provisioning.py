@@ -162,6 +162,7 @@ async def test_a_volume_other_than_requested_is_deleted(
     assert not await node_api.persistentvolumes.list()
 
 
+@pytest.mark.slow
 async def test_a_driver_that_hangs_does_not_stop_others(node_api: Api, add_node: AddNode) -> None:
     drivers = {name: MemoryDriver(name) for name in ("n1", "n2")}
     for name, driver in drivers.items():

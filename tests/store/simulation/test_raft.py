@@ -44,6 +44,7 @@ def quiet() -> None:
     logging.getLogger("pysyncobj").setLevel(logging.CRITICAL)
 
 
+@pytest.mark.slow
 def test_guarantees_hold_under_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     operations = 0
     for seed in range(FIRST, FIRST + SEEDS):
@@ -53,6 +54,7 @@ def test_guarantees_hold_under_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     assert operations > SEEDS * 10
 
 
+@pytest.mark.slow
 def test_guarantees_hold_during_membership_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     changes = 0
     for seed in range(FIRST, FIRST + SEEDS):

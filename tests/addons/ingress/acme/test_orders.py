@@ -125,6 +125,7 @@ async def test_the_cluster_itself_issues_certificates(world: World) -> None:
     await eventually(is_trusted, 20)
 
 
+@pytest.mark.slow
 async def test_certificates_are_renewed_before_they_end(world: World) -> None:
     (world.folder / "short").mkdir()
     async with acme_server(world.folder / "short", world.http, validity_s=9) as server:
