@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 # As in Kubernetes: the services of a node go last, and before them critical pods, such as those of a control plane.
@@ -61,3 +62,13 @@ class ProgramState:
     pid: int
     since: float
     is_failing: bool
+
+
+def in_stop_order(services: Iterable[str]) -> list[str]:
+    """Sort services that are stopped together.
+
+    The node agent reports its stop to the apiserver, and the apiserver deletes its lease from the store. Without that,
+    the node counts as lost during a slow restart, and its pods are evicted.
+    """
+    rank = {"nodeagent": -1, "apiserver": 1, "store": 2}
+    return sorted(services, key=lambda name: (rank.get(name, 0), name))

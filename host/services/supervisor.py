@@ -18,7 +18,7 @@ from host.deadline import Deadline
 from host.machine import Machine
 from host.services import oom_score
 from host.services.manager import ServiceManager
-from host.services.program import BUILD_VARIABLE, Program, ProgramState
+from host.services.program import BUILD_VARIABLE, Program, ProgramState, in_stop_order
 from host.subprocesses import CommandFailed
 
 START_S, STOP_S = 20.0, 30.0
@@ -166,7 +166,7 @@ def restart(update: Update) -> None:
     Raises:
         SupervisorAway: the machine is not running.
     """
-    for name in (*update.changed, *update.removed):
+    for name in in_stop_order((*update.changed, *update.removed)):
         _call(update.machine, "supervisor.stopProcessGroup", name)
         _call(update.machine, "supervisor.removeProcessGroup", name)
     for name in (*update.added, *update.changed):

@@ -10,7 +10,7 @@ from steersman import atomic_file
 from typing_extensions import override
 
 from host.services.manager import ServiceManager
-from host.services.program import Program, ProgramState
+from host.services.program import Program, ProgramState, in_stop_order
 from host.subprocesses import run
 
 UNITS = Path("/etc/systemd/system")
@@ -109,6 +109,10 @@ class Systemd(ServiceManager):
             run("systemctl", "daemon-reload")
         stopped = [f"{PREFIX}{each.name}.service" for each in self.states() if not each.pid]
         started = [name for name in wanted if name in changed or name in stopped]
+        # systemd would stop them all at once.
+        running = [name for name in changed if name in known and name not in stopped]
+        for service in in_stop_order(name.removeprefix(PREFIX).removesuffix(".service") for name in running):
+            run("systemctl", "stop", f"{PREFIX}{service}.service")
         if started:
             run("systemctl", "restart", *started)
         run("systemctl", "start", TARGET, PODS)

@@ -193,6 +193,8 @@ def test_an_upgrade_restarts_no_pod_and_clients_do_not_notice_it(tmp_path: Path,
         c.steer("label", "deploy/web", "statefulset/db", "daemonset/agent", "job/import", "pvc/data-db-0", "new=yes")
         assert c.steer("exec", "db-0", "--", "cat", "/data/file") == "kept\n"
         containers_now, revisions_now = workloads(c)
+        # They say why a pod was deleted, if the test fails.
+        print(c.steer("events", "-A"))
         assert ({uid: containers_now.get(uid) for uid in containers}, revisions_now) == (containers, revisions)
         assert len(containers_now) == len(containers) + 3
 

@@ -51,3 +51,25 @@ def test_a_service_gets_its_own_oom_score_and_others_the_usual_one(tmp_path: Pat
     finally:
         supervisor._call(machine, "supervisor.shutdown")
         eventually_sync(lambda: not (tmp_path / "supervisord.pid").exists(), 30)
+
+
+@pytest.mark.root
+def test_changed_services_stop_before_those_that_they_report_to(tmp_path: Path) -> None:
+    machine = Machine("order", IPv4Address("127.0.0.1"), tmp_path)
+    names = ("store", "apiserver", "controllers", "containerd", "nodeagent")
+    stops = tmp_path / "stops"
+
+    def programs(version):
+        script = f"trap 'echo $0 >>{stops}; exit' TERM; echo {version}; while sleep 0.05; do :; done"
+        return [Program(name, ["sh", "-c", script, name]) for name in names]
+
+    services = supervisor.Supervisor(machine)
+    services.apply(programs("old"), log_level="info")
+    try:
+        eventually_sync(lambda: all(services.last_words(name) == "old" for name in names), 30)
+        services.apply(programs("new"), log_level="info")
+        first, *_, next_to_last, last = stops.read_text().split()
+        assert (first, next_to_last, last) == ("nodeagent", "apiserver", "store")
+    finally:
+        supervisor._call(machine, "supervisor.shutdown")
+        eventually_sync(lambda: not (tmp_path / "supervisord.pid").exists(), 30)
