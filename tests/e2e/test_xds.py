@@ -4,18 +4,15 @@ from __future__ import annotations
 
 import json
 import subprocess
-import sys
 from collections.abc import Iterator
 
 import pytest
 
 from tests.e2e.cluster import STEER, World
 from tests.support.eventually import eventually_sync
-from tests.support.pod_programs import CALLER, FOLDERS, PROGRAM, PYTHON, deployment
+from tests.support.pod_programs import CALLER, PYTHON, deployment
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
-
-FOLDERS |= {sys.base_prefix: sys.base_prefix, str(PROGRAM.parent): str(PROGRAM.parent)}
 
 
 SERVERS = deployment(

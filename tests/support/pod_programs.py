@@ -13,6 +13,7 @@ from tests.support import grpc_traffic
 PROGRAM = Path(grpc_traffic.__file__)
 # Pods have the Python of this computer, at the same paths.
 FOLDERS = {"/usr": "/usr", "/lib": "/usr/lib", "/lib64": "/usr/lib64", sys.prefix: sys.prefix}
+FOLDERS |= {sys.base_prefix: sys.base_prefix, str(PROGRAM.parent): str(PROGRAM.parent)}
 
 
 def deployment(name: str, replicas: int, command: list[str], **fields: Any) -> dict[str, Any]:
