@@ -53,6 +53,7 @@ is_provided() {
     iproute2) has_programs ip ;;
     iptables) has_programs iptables-restore ;;
     kmod) has_programs modprobe ;;
+    libatomic1) has_any_file /usr/lib/*/libatomic.so.1 /usr/lib*/libatomic.so.1 ;;
     libfaketime) has_any_file /usr/lib/*/faketime/libfaketimeMT.so.1 ;;
     libnginx-mod-http-lua) has_any_file /usr/lib/nginx/modules/ngx_http_lua_module.so ;;
     lua-cjson) has_any_file /usr/lib/*/lua/5.1/cjson.so ;;
