@@ -18,6 +18,7 @@ structlog.configure(
     logger_factory=structlog.PrintLoggerFactory(sys.__stderr__),
     wrapper_class=structlog.make_filtering_bound_logger(logging.INFO),
 )
+LOGGING = structlog.get_config()
 
 # No test judges speed: other work may share the machine. In CI every run tries the same examples, so that a change is
 # judged by what it changed; new examples are tried by developers.
@@ -32,3 +33,8 @@ def pytest_sessionstart(session):
         from tests.support import leftovers
 
         leftovers.remove_all()
+
+
+def pytest_runtest_setup():
+    # A program that an earlier test ran in this process may have configured logging, and so dropped warnings.
+    structlog.configure(**LOGGING)
