@@ -186,7 +186,7 @@ class ApiserverLease:
                 await self._leases.delete(_USER, heartbeats.NAMESPACE, name, DeleteOptions())
 
     async def _remove_unleased(self) -> None:
-        """Remove endpoints that have long had no lease, such as those of release 33aeb18, which wrote none."""
+        """Remove endpoints that have long had no lease, such as the endpoints of 33aeb18, which wrote none."""
         now_s = self._clock.monotonic()
         leased = {Lease.FromString(entry.data).spec.holder_identity for _, entry in self._leases.cache.select(_LEASES)}
         self._unleased = {each: self._unleased.get(each, now_s) for each in self._listed_addresses() - leased}

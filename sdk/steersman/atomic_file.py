@@ -40,7 +40,7 @@ def writing(path: Path, *, mode: int | None = None, sync: bool = True, replace: 
 
     Args:
         path: the file, in a directory that exists.
-        mode: its permissions, which it has before any content; None: those of the replaced file, or the umask's.
+        mode: its permissions, which it has before any content; None: as the replaced file has, or by the umask.
         sync: whether it survives a power cut. Without that it may be empty afterwards, and its reader has to cope.
         replace: whether an existing file is replaced; otherwise FileExistsError is raised.
 

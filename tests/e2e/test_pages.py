@@ -1,4 +1,4 @@
-"""The programs in the pages of the SDK that need nodes with containers: today's, and those of the releases."""
+"""The programs in the pages of the SDK that need nodes with containers: today's and the released ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Commands and recoveries that change or delete files leave those of a newer release alone."""
+"""Commands and recoveries that change or delete files leave the files of a newer release alone."""
 
 from __future__ import annotations
 

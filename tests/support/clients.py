@@ -31,7 +31,7 @@ class Served(ControlPlane):
 
 
 def declared_services() -> set[str]:
-    """Return the full names of the services in proto/steersman, those of every component."""
+    """Return the full names of the services in proto/steersman, for every component."""
     return {
         f"steersman.{path.parent.parent.name}.{path.parent.name}.{line.split()[1]}"
         for path in PROTO.glob("steersman/*/*/*.proto")

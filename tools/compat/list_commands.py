@@ -95,7 +95,7 @@ def _of_click(context: click.Context) -> Forms:
 def _of_steer(tree: Path) -> Forms:
     files = [path for path in (tree / "pyproject.toml", tree / "packaging/server/pyproject.toml") if path.exists()]
     projects = [tomllib.loads(path.read_text())["project"] for path in files]
-    # Those of the tree, whatever is installed.
+    # Use the tree's commands, whatever is installed.
     entry_points = importlib.metadata.EntryPoints(
         importlib.metadata.EntryPoint(name, value, COMMAND_GROUP)
         for project in projects

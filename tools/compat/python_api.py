@@ -204,7 +204,7 @@ def _tuple_signature(named_tuple: griffe.Class) -> str:
 
 
 def _literal(default: object) -> str:
-    """Return a default as text. The name of a constant is no part of the interface."""
+    """Return a default as text. The name of a constant is not part of the interface."""
     try:
         return repr(ast.literal_eval(str(default)))
     except (ValueError, SyntaxError):

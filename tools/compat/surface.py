@@ -1,4 +1,4 @@
-"""What programs can rely on, as a table that is stored as text."""
+"""The interface that programs can rely on, as a table that is stored as text."""
 
 from __future__ import annotations
 
