@@ -7,11 +7,9 @@ KUBERNETES_BIN. Debian's etcd is their store, and the client needs Go.
 from __future__ import annotations
 
 import asyncio
-import http.client
 import json
 import os
 import shutil
-import ssl
 import statistics
 import subprocess
 import sys
@@ -19,23 +17,22 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, closing
-from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Protocol
 from urllib.parse import urlencode
 
 from google.protobuf.any_pb2 import Any as Wrapper
 from google.protobuf.message import Message
 from steersman.core.v1.pod_pb2 import Pod, PodWriteRequest
 from steersman.meta.v1.requests_pb2 import GetRequest
-from steersman.pki import Authority, write_identity
 
 from tests.bench import scheduler_end_to_end
 from tests.bench.figures import Figure
 from tests.bench.http2_load import NUMBER, Call, Identity, LoadFailed, build, grpc_call, send
 from tests.bench.processes import cpu_s
 from tests.bench.scheduler import HOST, node, template
-from tests.scheduler.control_plane import ControlPlane, free_port
+from tests.scheduler.control_plane import ControlPlane
+from tests.support.kubernetes import KubernetesPlane
 
 ROUNDS = 3
 CREATES, GETS = 3400, 10_000
@@ -76,26 +73,14 @@ class Steersman:
         return grpc_call(f"/steersman.core.v1.Pods/{method}", request)
 
 
-class Kubernetes:
-    """etcd and kube-apiserver with mutual TLS, RBAC and the default admission plugins."""
+class Kubernetes(KubernetesPlane):
+    """An asynchronous context manager; it ends the processes on exit."""
 
     name = "Kubernetes"
 
-    def __init__(self, folder: Path, programs: Path) -> None:
-        self.folder = folder
-        self.address = f"127.0.0.1:{free_port()}"
-        self.processes: list[subprocess.Popen[bytes]] = []
-        self._programs = programs
-
     async def __aenter__(self) -> Kubernetes:
-        authority = Authority.create("kubernetes", now=datetime.now(UTC))
-        (self.folder / "ca.crt").write_bytes(authority.pem())
-        for name, groups in (("server", ()), ("admin", ("system:masters",))):
-            write_identity(
-                self.folder, name, authority, name, groups=groups, hosts=["127.0.0.1"], now=datetime.now(UTC)
-            )
         try:
-            await asyncio.to_thread(self._start)
+            await asyncio.to_thread(self.start)
         except BaseException:
             self.close()
             raise
@@ -103,36 +88,6 @@ class Kubernetes:
 
     async def __aexit__(self, *_exception: object) -> None:
         await asyncio.to_thread(self.close)
-
-    def _start(self) -> None:
-        ca, server, admin = (str(self.folder / name) for name in ("ca.crt", "server.pem", "admin.pem"))
-        store, peer = (f"https://127.0.0.1:{free_port()}" for _ in range(2))
-        self.run(
-            *["etcd", "--data-dir", str(self.folder / "data"), "--log-level", "error"],
-            *["--listen-client-urls", store, "--advertise-client-urls", store, "--listen-peer-urls", peer],
-            *["--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"],
-            *["--cert-file", server, "--key-file", server, "--trusted-ca-file", ca, "--client-cert-auth"],
-            *["--peer-cert-file", server, "--peer-key-file", server, "--peer-trusted-ca-file", ca],
-        )
-        self.run(
-            *[str(self._programs / "kube-apiserver"), "--authorization-mode=RBAC", "--etcd-servers", store],
-            *["--etcd-cafile", ca, "--etcd-certfile", admin, "--etcd-keyfile", admin],
-            *["--bind-address=127.0.0.1", "--secure-port", self.address.rpartition(":")[2]],
-            *["--tls-cert-file", server, "--tls-private-key-file", server, "--client-ca-file", ca],
-            *["--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://kubernetes.default.svc"],
-            *["--service-account-key-file", server, "--service-account-signing-key-file", server],
-        )
-        load(self, Call("/api/v1/namespaces/default", method="GET"), 0, patience_s=60)
-
-    def run(self, *command: str) -> None:
-        """Start a program; its output goes to a file with its name."""
-        with (self.folder / f"{Path(command[0]).name}.log").open("ab") as log:
-            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True))
-
-    def close(self) -> None:
-        for process in reversed(self.processes):
-            process.kill()
-            process.wait()
 
     def create(self, pod: Pod) -> Call:
         return self.write("/api/v1/namespaces/default/pods", pod)
@@ -182,22 +137,22 @@ def run() -> list[Figure]:
         )
         return []
     build()
-    return asyncio.run(_run(programs.absolute()))
+    return asyncio.run(_run())
 
 
-async def _run(programs: Path) -> list[Figure]:
+async def _run() -> list[Figure]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        figures = [await _starts(folder, programs)]
+        figures = [await _starts(folder)]
         async with AsyncExitStack() as running:
             plane = await running.enter_async_context(ControlPlane(_made(folder / "steersman")))
-            kubernetes = await running.enter_async_context(Kubernetes(_made(folder / "kubernetes"), programs))
+            kubernetes = await running.enter_async_context(Kubernetes(_made(folder / "kubernetes")))
             kubernetes.add_service_account()
             figures += await asyncio.to_thread(_requests, Steersman(plane), kubernetes)
         _say("scheduling")
         ours, _ = await scheduler_end_to_end.measured()
-        async with Kubernetes(_made(folder / "scheduling"), programs) as kubernetes:
-            theirs = await asyncio.to_thread(_bound_per_second, kubernetes, programs)
+        async with Kubernetes(_made(folder / "scheduling")) as kubernetes:
+            theirs = await asyncio.to_thread(_bound_per_second, kubernetes)
     return [*figures, _compared("pods bound, 5,000 nodes, 10,000 waiting pods", ours, theirs, "/s")]
 
 
@@ -214,7 +169,7 @@ def _compared(figure: str, ours: float, theirs: float, unit: str, aim: str = "")
     return Figure(figure, ours, unit, aim, peer="Kubernetes", peer_value=theirs, ratio=ours / theirs)
 
 
-async def _starts(folder: Path, programs: Path) -> Figure:
+async def _starts(folder: Path) -> Figure:
     """Measure the time from the start of store and apiserver, with empty data, to their first answer."""
     _say("starts")
     took: dict[str, list[float]] = {"steersman": [], "kubernetes": []}
@@ -222,7 +177,7 @@ async def _starts(folder: Path, programs: Path) -> Figure:
         for name, seconds in took.items():
             place = _made(folder / f"start-{name}-{turn}")
             begun = time.perf_counter()
-            async with ControlPlane(place) if name == "steersman" else Kubernetes(place, programs):
+            async with ControlPlane(place) if name == "steersman" else Kubernetes(place):
                 seconds.append(time.perf_counter() - begun)
     return _compared(
         "start with empty data to the first answer",
@@ -285,7 +240,7 @@ def _memory_mb(server: Server) -> float:
     return total / 1024
 
 
-def _bound_per_second(server: Kubernetes, programs: Path) -> float:
+def _bound_per_second(server: Kubernetes) -> float:
     """Return the rate from the first binding to the last, as `scheduler_end_to_end` does for Steersman."""
     server.add_service_account()
     machine = node(0)
@@ -297,12 +252,7 @@ def _bound_per_second(server: Kubernetes, programs: Path) -> float:
     # Without node agents the taint for new nodes stays.
     pod.spec.tolerations.add(operator="Exists")
     load(server, server.create(pod), scheduler_end_to_end.PODS)
-    configuration = server.folder / "scheduler.config"
-    configuration.write_text(json.dumps(_kubeconfig(server)))
-    server.run(
-        *[str(programs / "kube-scheduler"), "--kubeconfig", str(configuration), "--leader-elect=false"],
-        *["--kube-api-qps=5000", "--kube-api-burst=5000", "--bind-address=127.0.0.1", "--secure-port=0"],
-    )
+    server.start_client("kube-scheduler")
     first = last = 0.0
     bound: set[str] = set()
     for pod_name in _watch_bound_pods(server):
@@ -314,26 +264,11 @@ def _bound_per_second(server: Kubernetes, programs: Path) -> float:
     return len(bound) / (last - first)
 
 
-def _kubeconfig(server: Server) -> dict[str, Any]:
-    identity = str(server.folder / "admin.pem")
-    cluster = {"server": f"https://{server.address}", "certificate-authority": str(server.folder / "ca.crt")}
-    return {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "current-context": "bench",
-        "contexts": [{"name": "bench", "context": {"cluster": "bench", "user": "admin"}}],
-        "clusters": [{"name": "bench", "cluster": cluster}],
-        "users": [{"name": "admin", "user": {"client-certificate": identity, "client-key": identity}}],
-    }
-
-
 def _watch_bound_pods(server: Server) -> Iterator[str]:
     """Yield the name of each pod that is bound. kube-apiserver ends a watch that lags, so it is resumed."""
-    tls = ssl.create_default_context(cafile=str(server.folder / "ca.crt"))
-    tls.load_cert_chain(server.folder / "admin.pem")
     query = {"watch": "1", "fieldSelector": scheduler_end_to_end.BOUND}
     for _ in range(WATCHES_MAX):
-        with closing(http.client.HTTPSConnection(server.address, context=tls, timeout=60)) as connection:
+        with closing(server.connect()) as connection:
             connection.request("GET", f"/api/v1/namespaces/default/pods?{urlencode(query)}")
             for line in connection.getresponse():
                 event = json.loads(line)
