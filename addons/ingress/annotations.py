@@ -18,9 +18,13 @@ URL_CHARACTERS_MAX = 2000
 # Of responses. Less cannot be chosen, and more is not supported.
 HEADER_BYTES_MAX = 16 * 1024
 HOST = re.compile(r"(?=.{1,253}$)(?:\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
-PROTOCOLS = ("HTTP", "HTTPS", "GRPC")
-# "/shop(/|$)(.*)" with the target "/$2" removes the prefix "/shop".
-_REMOVED_PREFIX = re.compile(r"(/[-\w./~%]*?)\(/\|\$\)\(\.\*\)")
+PROTOCOLS = ("HTTP", "HTTPS", "GRPC", "GRPCS")
+# The spellings of Go's strconv.ParseBool.
+_TRUE, _FALSE = ("true", "True", "TRUE", "t", "T", "1"), ("false", "False", "FALSE", "f", "F", "0")
+# The variables of nginx that rewrites and redirects may use; lua/rewrites.lua replaces them.
+_VARIABLE = re.compile(r"\$(?:[1-9]|(?:request_uri|uri|host|scheme|args|is_args)\b)")
+# "/shop(/|$)(.*)" matches the same paths as the prefix "/shop".
+_MARKED_PREFIX = re.compile(r"(/[-\w./~%]*?)\(/\|\$\)\(\.\*\)")
 
 
 @dataclass(frozen=True)
@@ -30,11 +34,13 @@ class Options:
     Attributes:
         redirects_to_tls: redirect to https if there is a certificate.
         always_redirects: redirect to https even if there is none, because a proxy in front has it.
-        protocol: how the pods are spoken to: "HTTP", "HTTPS" or "GRPC".
+        protocol: how the pods are spoken to: one of `PROTOCOLS`.
         timeouts_s: seconds to connect, to send and to read.
         rewrites_to: replaces the path of requests; empty: they keep it.
         removes_prefix: requests lose the path of the rule.
         new_prefix: they get this one instead.
+        target: the value of rewrite-target, which may name groups of the route's path; empty: none.
+        forwarded_prefix: value of the header X-Forwarded-Prefix for rewritten requests; empty: none.
         redirect, redirect_status: address that all requests are sent to, and the status for it; empty: none.
         app_root: path that requests for "/" are sent to; empty: none.
         host: value of the header Host; empty: that of the request.
@@ -72,11 +78,18 @@ class Options:
     realm: str = "Authentication Required"
     cookie: str = ""
     cookie_attributes: str = ""
+    target: str = ""
+    forwarded_prefix: str = ""
+
+
+def is_set(annotations: Mapping[str, str], name: str) -> bool:
+    """Return whether a boolean annotation is true."""
+    return annotations.get(f"{PREFIX}{name}") in _TRUE
 
 
 def plain_path(path: str) -> tuple[str, bool]:
     """Return a path without a pattern that only marks its prefix, and whether it had one."""
-    match = _REMOVED_PREFIX.fullmatch(path)
+    match = _MARKED_PREFIX.fullmatch(path)
     return (match[1], True) if match is not None else (path, False)
 
 
@@ -120,7 +133,8 @@ def options(annotations: Mapping[str, str]) -> tuple[Options, list[str]]:
         is_closed = True
     if is_closed:
         found["denied"] = EVERYWHERE
-    if cors.get("enable-cors") == "true":
+    found |= _redirect(found)
+    if is_set(annotations, "enable-cors"):
         try:
             found["cors"] = _cors(cors)
         except ValueError as error:
@@ -133,6 +147,8 @@ def options(annotations: Mapping[str, str]) -> tuple[Options, list[str]]:
             if attribute and cookie.get(name, default)
         }
         found["cookie_attributes"] = "".join(f"; {attribute}={value}" for attribute, value in attributes.items())
+        if is_set(annotations, "session-cookie-secure"):
+            found["cookie_attributes"] += "; Secure"
     timeouts = [found.pop(name, default) for name, default in zip(_TIMEOUTS, Options.timeouts_s, strict=True)]
     return Options(timeouts_s=(timeouts[0], timeouts[1], timeouts[2]), **found), problems
 
@@ -160,8 +176,8 @@ def _only(value: str) -> Callable[[str], dict[str, Any]]:
 
 
 def _flag(field: str) -> Callable[[str], dict[str, Any]]:
-    read = _value(field, lambda text: text in ("true", "false"))
-    return lambda text: {field: read(text)[field] == "true"}
+    read = _value(field, (*_TRUE, *_FALSE).__contains__)
+    return lambda text: {field: read(text)[field] in _TRUE}
 
 
 def _seconds(name: str) -> Callable[[str], dict[str, Any]]:
@@ -170,9 +186,32 @@ def _seconds(name: str) -> Callable[[str], dict[str, Any]]:
 
 
 def _rewrite(text: str) -> dict[str, Any]:
-    if text in ("/$2", "/$1"):
-        return {"removes_prefix": True}
-    return _value("rewrites_to", _is_path)(text)
+    is_path = re.fullmatch(r"[/$][-\w./~%:$?=&]{0,1000}", text, re.ASCII)
+    return _value("target", lambda _: is_path or _is_url(text))(_with_known_variables(text))
+
+
+def _with_known_variables(text: str) -> str:
+    if "$" in _VARIABLE.sub("", text):
+        raise ValueError("only the variables $1 to $9, $request_uri, $uri, $args, $is_args, $host and $scheme exist")
+    return text
+
+
+def _url(name: str) -> Callable[[str], dict[str, Any]]:
+    return lambda text: _value(name, _is_url)(_with_known_variables(text))
+
+
+def _status(name: str) -> Callable[[str], dict[str, Any]]:
+    return _value(name, ("301", "302", "303", "307", "308").__contains__)
+
+
+def _redirect(found: dict[str, Any]) -> dict[str, Any]:
+    """Take the annotations for redirects out of `found`, and return their options. A temporal one wins."""
+    chosen = {}
+    for name, default in (("permanent-redirect", 301), ("temporal-redirect", 302)):
+        url, status = found.pop(name, ""), found.pop(f"{name}-code", default)
+        if url:
+            chosen = {"redirect": url, "redirect_status": int(status)}
+    return chosen
 
 
 def _number(field: str) -> Callable[[str], dict[str, Any]]:
@@ -212,7 +251,7 @@ def _cors(given: Mapping[str, str]) -> str:
         return [part.strip() for part in given.get(f"cors-{name}", default).split(",") if part.strip()]
 
     origins = listed("allow-origin", "*")
-    has_credentials = given.get("cors-allow-credentials", "true") == "true"
+    has_credentials = given.get("cors-allow-credentials", "true") not in _FALSE
     return cors_rules(
         {
             "allowOrigins": origins,
@@ -241,6 +280,7 @@ _COOKIE = {
     "session-cookie-domain": ("Domain", r"[-\w.]{1,253}", ""),
     "session-cookie-max-age": ("Max-Age", r"[0-9]{1,9}", ""),
     "session-cookie-expires": ("Max-Age", r"[0-9]{1,9}", ""),
+    "session-cookie-secure": ("", "|".join((*_TRUE, *_FALSE)), ""),
     "session-cookie-samesite": ("SameSite", "Lax|Strict|None", ""),
 }
 _RESTRICTING = re.compile(r"auth-.*|(?:white|allow|deny)list-source-range|satisfy")
@@ -252,7 +292,7 @@ def _is_path(text: str) -> bool:
 
 def _is_url(text: str) -> bool:
     try:
-        parts = urlsplit(text)
+        parts = urlsplit(text.replace("$scheme", "http", 1))
     except ValueError:
         return False
     is_plain = len(text) <= URL_CHARACTERS_MAX and text.isascii() and text.isprintable()
@@ -264,11 +304,12 @@ _READERS: Mapping[str, Callable[[str], dict[str, Any]]] = {
     "ssl-redirect": _flag("redirects_to_tls"),
     "force-ssl-redirect": _flag("always_redirects"),
     "use-regex": _flag("uses_patterns"),
-    "backend-protocol": _value("protocol", PROTOCOLS.__contains__),
+    "backend-protocol": lambda text: _value("protocol", PROTOCOLS.__contains__)(text.strip().upper()),
     "rewrite-target": _rewrite,
     "app-root": _value("app_root", _is_path),
-    "permanent-redirect": _value("redirect", _is_url),
-    "temporal-redirect": lambda text: {**_value("redirect", _is_url)(text), "redirect_status": 302},
+    "x-forwarded-prefix": _value("forwarded_prefix", re.compile(r"/(?:[-\w./~%]|\$[1-9]){0,500}", re.ASCII).fullmatch),
+    **{name: _url(name) for name in ("permanent-redirect", "temporal-redirect")},
+    **{name: _status(name) for name in ("permanent-redirect-code", "temporal-redirect-code")},
     "auth-type": _only("basic"),
     "auth-secret": _value("password_secret", re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?").fullmatch),
     "auth-secret-type": _only("auth-file"),

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from addons.ingress import path_patterns
 from addons.ingress.annotations import PREFIX
 from addons.ingress.routes import NO_RANK, Backend, Route, Rule, owner_label
 
@@ -20,12 +21,14 @@ class Canary:
 
     Attributes:
         weight, total: its share of those that ask for nothing.
-        asked_by: variables of nginx, and the values with which clients ask for it.
+        asked_by: variables of nginx, each with a value that asks for the canary; empty: "always" and "never" count.
+        header_pattern: regular expression for the first variable, in place of a value; empty: none.
     """
 
     weight: int
     total: int
     asked_by: tuple[tuple[str, str], ...]
+    header_pattern: str = ""
 
 
 def canary(annotations: Mapping[str, str]) -> Canary:
@@ -41,14 +44,16 @@ def canary(annotations: Mapping[str, str]) -> Canary:
             raise ValueError(f"{PREFIX}canary-{name}: this value is not supported")
         return text
 
-    asked_by = []
+    asked_by, pattern = [], ""
     if header := read("by-header", _NAME):
-        value = read("by-header-value", _VALUE, "always")
+        value = read("by-header-value", _VALUE)
+        if not value and (given := read("by-header-pattern", _VALUE)):
+            pattern = path_patterns.for_any_part(given)
         asked_by.append((f"http_{header.lower().replace('-', '_')}", value))
     if cookie := read("by-cookie", _NAME):
-        asked_by.append((f"cookie_{cookie}", "always"))
-    weight, total = int(read("weight", _NUMBER, "0")), max(1, int(read("weight-total", _NUMBER, "100")))
-    return Canary(min(weight, total), total, tuple(asked_by))
+        asked_by.append((f"cookie_{cookie}", ""))
+    weight, total = int(read("weight", _NUMBER, "0")), max(100, int(read("weight-total", _NUMBER, "100")))
+    return Canary(min(weight, total), total, tuple(asked_by), pattern)
 
 
 def share(route: Route, part: Canary, backend: Backend, ingress: str) -> Route:
@@ -60,5 +65,6 @@ def share(route: Route, part: Canary, backend: Backend, ingress: str) -> Route:
             (part.weight, backend, ingress),
         )
     ]
-    data = {"targets": targets, "asked_by": part.asked_by}
-    return replace(route, rule=Rule(data, frozenset({route.backend, backend}), NO_RANK, cost=2))
+    data = {"targets": targets, "asked_by": part.asked_by, "header_pattern": part.header_pattern}
+    cost = 2 + (path_patterns.COST if part.header_pattern else 0)
+    return replace(route, rule=Rule(data, frozenset({route.backend, backend}), NO_RANK, cost))

@@ -11,7 +11,8 @@ from addons.ingress.path_patterns import MATCH_STEPS_MAX
 MODULES = Path("/usr/lib/nginx/modules")
 # In a folder of its own, because nginx gives everybody access to its sockets.
 SOCKET = Path("private") / "admin.sock"
-_PORTS = {"http": 80, "https": 443}
+# For routes with longer timeouts than usual. nginx cannot set this one for each request.
+UPLOAD_PAUSE_S_MAX = 3600
 # As nginx' configuration writes it.
 _END_OF_LINE = r"\r\n"
 
@@ -70,6 +71,9 @@ http {{
     default '';
     ~*^websocket$ "{line}Connection: upgrade{line}Upgrade: websocket";
   }}
+  # The client's spelling, with the port by which it came. HTTP/1.0 may have none.
+  map $http_host $client_host {{ '' $host; default $http_host; }}
+  map $http_x_request_id $given_request_id {{ '' $request_id; default $http_x_request_id; }}
   # Unlike with `set`, requests that do not use them do no work for them.
   map '' $asked_host {{ default ''; }}
   map '' $mirrored_uri {{ default ''; }}
@@ -108,6 +112,7 @@ http {{
   proxy_ignore_headers X-Accel-Redirect X-Accel-Buffering;
   grpc_ignore_headers X-Accel-Redirect;
   {timeouts}
+  client_body_timeout {pause_s}s;
   log_by_lua_block {{ router.count() }}
   {http_server}
   {https_server}
@@ -126,6 +131,7 @@ _SERVER = """server {{
     }}
     location @https {{ proxy_pass https://pods; }}
     location @grpc {{ grpc_pass grpc://pods; }}
+    location @grpcs {{ grpc_pass grpcs://pods; }}
     location = /.steersman/mirror {{
       internal;
       proxy_pass http://mirrors$mirrored_uri;
@@ -151,6 +157,7 @@ _CHANGING_LOCATION = """location @{name}_{protocol} {{
       header_filter_by_lua_block {{ router.change_response() }}
       {module}_next_upstream {repeated};
       {module}_pass {protocol}://pods;
+      client_body_timeout {pause_s}s;
       {headers}
     }}"""
 
@@ -163,7 +170,7 @@ def _timeouts() -> str:
 
 def _headers(scheme: str, port: int, asked_host: str = "") -> str:
     """Return the headers that pods get; `asked_host` is a variable with another host than the client's."""
-    host = "$host" if port == _PORTS[scheme] else f"$host:{port}"
+    host = "$client_host"
     about = {
         "Host": asked_host or host,
         "X-Real-IP": "$remote_addr",
@@ -171,13 +178,19 @@ def _headers(scheme: str, port: int, asked_host: str = "") -> str:
         "X-Forwarded-Host": host,
         "X-Forwarded-Port": str(port),
         "X-Forwarded-Proto": scheme,
+        "X-Forwarded-Scheme": scheme,
+        "X-Scheme": scheme,
+        "X-Request-ID": "$given_request_id",
     }
+    # An empty value drops the header. CGI programs would take "Proxy" for the variable HTTP_PROXY.
+    optional = {"X-Original-Forwarded-For": "$http_x_forwarded_for", "Proxy": '""'}
     # nginx spends more time on each of its headers than on their text, so the first one has the text of all.
     first, *others = about
     lines = [about[first], *(f"{name}: {about[name]}" for name in others)]
     return "\n    ".join(
         [
-            *(f"grpc_set_header {name} {value};" for name, value in about.items()),
+            *(f"grpc_set_header {name} {value};" for name, value in (about | optional).items()),
+            *(f"proxy_set_header {name} {value};" for name, value in optional.items()),
             # The client's headers of these names are dropped.
             *(f'proxy_set_header {name} "";' for name in (*others, "Upgrade", "Connection")),
             f'proxy_set_header {first} "{_END_OF_LINE.join(lines)}$upgrade_headers";',
@@ -196,12 +209,17 @@ def _server(scheme: str, port: int) -> str:
             _CHANGING_LOCATION.format(
                 name=name,
                 repeated=repeated,
+                pause_s=pause_s,
                 protocol=protocol,
-                module="grpc" if protocol == "grpc" else "proxy",
+                module="grpc" if protocol.startswith("grpc") else "proxy",
                 headers=changed_headers,
             )
-            for name, repeated in (("changed", "error timeout"), ("timed", "error"))
-            for protocol in ("http", "https", "grpc")
+            for name, repeated, pause_s in (
+                ("changed", "error timeout", Options.timeouts_s[1]),
+                ("timed", "error", Options.timeouts_s[1]),
+                ("patient", "error timeout", UPLOAD_PAUSE_S_MAX),
+            )
+            for protocol in ("http", "https", "grpc", "grpcs")
         ),
     )
 
@@ -219,6 +237,7 @@ def render(settings: EngineSettings) -> str:
         socket=SOCKET,
         header_kb=HEADER_BYTES_MAX // 1024,
         timeouts=_timeouts(),
+        pause_s=Options.timeouts_s[1],
         http_server=_server("http", settings.http_port),
         https_server=_server("https", settings.https_port),
     )

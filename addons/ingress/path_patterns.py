@@ -33,6 +33,15 @@ def for_prefixes(pattern: str) -> str:
     return rf"\A(?i:{_checked(pattern)})"
 
 
+def for_any_part(pattern: str) -> str:
+    """Return an expression that matches anywhere in a text.
+
+    Raises:
+        ValueError: the pattern is invalid or too large.
+    """
+    return _checked(pattern)
+
+
 def _checked(pattern: str) -> str:
     if len(pattern) > CHARACTERS_MAX or not (pattern.isascii() and pattern.isprintable()):
         raise ValueError(f"a regular expression is limited to {CHARACTERS_MAX} printable ASCII characters")

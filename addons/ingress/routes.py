@@ -72,6 +72,9 @@ class Route:
         has_tls: whether the host has a certificate.
         rule: further conditions and filters; None for most Ingresses. It has backends of its own.
         pattern: regular expression for paths; empty: `path` and `is_exact` decide.
+        written: the path in the Ingress; empty for Gateways.
+        is_expression: `written` is a regular expression: it ignores case, and rewrites may use its groups.
+        ends_anywhere: the prefix "/shop" also matches "/shopping".
     """
 
     path: str
@@ -82,6 +85,9 @@ class Route:
     has_tls: bool
     rule: Rule | None = None
     pattern: str = ""
+    written: str = ""
+    is_expression: bool = False
+    ends_anywhere: bool = False
 
     @property
     def backends(self) -> frozenset[Backend]:
@@ -97,10 +103,10 @@ class Route:
     def order(self) -> tuple[int, int, tuple[int, int, int, int]]:
         """The place among the routes of a host: exact paths, patterns, prefixes, and of each the longest first.
 
-        Of equal ones, the first in the table wins.
+        Patterns of Ingresses count as prefixes, as with ingress-nginx. Of equal ones, the first in the table wins.
         """
-        place = 0 if self.is_exact else 1 if self.pattern else 2
-        return place, -len(self.path), self.rule.rank if self.rule is not None else NO_RANK
+        place = 0 if self.is_exact else 1 if self.pattern and not self.written else 2
+        return place, -len(self.written or self.path), self.rule.rank if self.rule is not None else NO_RANK
 
     def as_data(self) -> dict[str, Any]:
         """Return the route as the router reads it."""
@@ -113,6 +119,10 @@ class Route:
         }
         if self.pattern:
             data["pattern"] = self.pattern
+        if self.is_expression:
+            data |= {"groups": f"(?i){self.written}", "path": self.path.lower()}
+        if self.ends_anywhere:
+            data["ends_anywhere"] = True
         return data if self.rule is None else {**data, "rule": self.rule.data}
 
 

@@ -11,7 +11,7 @@ from typing import Any
 from steersman.networking.v1 import Ingress, IngressBackend, IngressClass
 
 from addons.ingress import canaries
-from addons.ingress.annotations import PREFIX, Options, aliases, options, plain_path
+from addons.ingress.annotations import PREFIX, Options, aliases, is_set, options, plain_path
 from addons.ingress.path_patterns import for_prefixes
 from addons.ingress.routes import Age, Backend, HostRoutes, Route, SecretName, Source
 
@@ -40,6 +40,7 @@ class RoutingTable:
         owners: namespaces by host.
         passwords: Secrets with the users that have access, by Ingress.
         challenges: fingerprints of ACME accounts by host, which answer the challenges for it.
+        app_roots: paths that requests for "/" are sent to, by host.
     """
 
     hosts: dict[str, list[Route]] = field(default_factory=dict)
@@ -49,6 +50,7 @@ class RoutingTable:
     owners: dict[str, str] = field(default_factory=dict)
     passwords: dict[tuple[str, str], SecretName] = field(default_factory=dict)
     challenges: dict[str, str] = field(default_factory=dict)
+    app_roots: dict[str, str] = field(default_factory=dict)
 
     @property
     def backends(self) -> set[Backend]:
@@ -65,10 +67,18 @@ class RoutingTable:
                 ]
                 for host, routes in self.hosts.items()
             },
-            "options": [asdict(each) | {"has_timeouts": each.timeouts_s != Options.timeouts_s} for each in chosen],
+            "options": [_options_as_data(each) for each in chosen],
             "certificates": {host: str(secret) for host, secret in self.certificates.items()},
             "challenges": self.challenges,
+            "app_roots": self.app_roots,
         }
+
+
+def _options_as_data(chosen: Options) -> dict[str, Any]:
+    return asdict(chosen) | {
+        "has_timeouts": chosen.timeouts_s != Options.timeouts_s,
+        "is_patient": max(chosen.timeouts_s[1:]) > max(Options.timeouts_s[1:]),
+    }
 
 
 def is_ours(ingress: Ingress, classes: Mapping[str, IngressClass]) -> bool:
@@ -100,7 +110,7 @@ def compile_table(ingresses: Iterable[Ingress], gateways: Iterable[HostRoutes] =
     owners = table.owners
     for _, host, namespace in sorted(claims, key=lambda claim: (claim[2] != CLUSTER_NAMESPACE, claim)):
         owners.setdefault(host, namespace)
-    routes = _Routes(table, owners)
+    routes = _Routes(table, owners, _hosts_with_expressions(ordered))
     refused = {id(ingress) for ingress in ordered if not routes.add_certificates(ingress)}
     # Canaries need the routes of others.
     for ingress in sorted(ordered, key=_is_canary):
@@ -125,10 +135,21 @@ def _hosts(ingress: Ingress) -> Iterable[str]:
     yield from (host.lower() for each in ingress.spec.tls for host in each.hosts if host)
 
 
+def _hosts_with_expressions(ingresses: Iterable[Ingress]) -> set[tuple[str, str]]:
+    """Return namespace and host wherever an Ingress turns regular expressions on, for its neighbours too."""
+    return {
+        (each.metadata.namespace, rule.host.lower())
+        for each in ingresses
+        if is_set(each.metadata.annotations, "use-regex") or f"{PREFIX}rewrite-target" in each.metadata.annotations
+        for rule in each.spec.rules
+    }
+
+
 class _Routes:
     """Adds the routes of Ingresses to a table."""
 
-    def __init__(self, table: RoutingTable, owners: Mapping[str, str]) -> None:
+    def __init__(self, table: RoutingTable, owners: Mapping[str, str], with_expressions: set[tuple[str, str]]) -> None:
+        self._with_expressions = with_expressions
         self._table = table
         self._owners = owners
         self._taken: dict[tuple[str, str, bool], str] = {}
@@ -159,15 +180,15 @@ class _Routes:
         if ingress.metadata.annotations:
             self._counts[ingress.metadata.namespace] += len(repr(chosen)) // CHARACTERS_OF_A_ROUTE
         problems = [("UnsupportedAnnotation", text) for text in unsupported]
-        for host, path, is_exact, backend in _paths(ingress):
-            problem = self._add(ingress, name, chosen, host, path, is_exact, backend)
+        for host, path, path_type, backend in _paths(ingress):
+            problem = self._add(ingress, name, chosen, host, path, path_type, backend)
             if problem is not None:
                 problems.append(problem)
         if ingress.spec.HasField("default_backend"):
             # Behind all others, so that it is no conflict if they have all paths.
             for host in ("", *(rule.host.lower() for rule in ingress.spec.rules)):
                 if (host, "/", False) not in self._taken:
-                    self._add(ingress, name, chosen, host, "/", False, ingress.spec.default_backend)
+                    self._add(ingress, name, chosen, host, "/", "Prefix", ingress.spec.default_backend)
         return problems
 
     def share(self, ingress: Ingress) -> list[tuple[str, str]]:
@@ -178,13 +199,14 @@ class _Routes:
         except ValueError as error:
             return [("UnsupportedAnnotation", str(error))]
         problems = [("UnsupportedAnnotation", text) for text in options(annotations)[1]]
-        for host, path, is_exact, backend in _paths(ingress):
+        for host, path, path_type, backend in _paths(ingress):
             routes, (plain, _) = self._table.hosts.get(host, []), plain_path(path)
             for index, route in enumerate(routes):
+                is_exact = path_type == "Exact" and not route.pattern and plain == path
                 is_same = (route.path, route.is_exact, route.backend.namespace) == (plain, is_exact, namespace)
                 if is_same and route.rule is None and self._counts[namespace] < ROUTES_MAX:
-                    self._counts[namespace] += 1
                     routes[index] = canaries.share(route, part, _backend(namespace, backend), ingress.metadata.name)
+                    self._counts[namespace] += routes[index].cost - route.cost
                     break
             else:
                 shown = f"{host or '*'}{path[:PATH_CHARACTERS_MAX]}"
@@ -197,7 +219,14 @@ class _Routes:
         return problems
 
     def _add(
-        self, ingress: Ingress, name: str, chosen: Options, host: str, path: str, is_exact: bool, backend: Any
+        self,
+        ingress: Ingress,
+        name: str,
+        chosen: Options,
+        host: str,
+        path: str,
+        path_type: str,
+        backend: IngressBackend,
     ) -> tuple[str, str] | None:
         """Add a route; return why it cannot be."""
         namespace, shown = ingress.metadata.namespace, f"{host or '*'}{path[:PATH_CHARACTERS_MAX]}"
@@ -205,18 +234,18 @@ class _Routes:
             return "Conflict", f"{host} belongs to the namespace {self._owners[host]}, which used it first"
         if not backend.service.name:
             return "UnsupportedBackend", f"{shown}: only Services are supported"
-        plain, has_pattern = plain_path(path)
+        plain, is_marked = plain_path(path)
+        asks_for_patterns = chosen.uses_patterns or chosen.target not in ("", path)
+        allows_patterns = asks_for_patterns or (namespace, host) in self._with_expressions
         pattern = ""
-        if not has_pattern and any(character in path for character in "()*$^[\\"):
-            if not chosen.uses_patterns or chosen.removes_prefix:
-                return (
-                    "UnsupportedPath",
-                    f"{shown}: patterns need the annotation use-regex, and no group in rewrite-target",
-                )
+        if not is_marked and any(character in path for character in "()*$^[\\" + "+?|{" * asks_for_patterns):
+            if not allows_patterns:
+                return "UnsupportedPath", f"{shown}: patterns need the annotation use-regex"
             try:
                 pattern = for_prefixes(path)
             except ValueError as error:
                 return "UnsupportedPath", f"{shown}: {error}"
+        is_exact = path_type == "Exact" and not (pattern or is_marked)
         if len(path) > PATH_CHARACTERS_MAX or self._counts[namespace] >= ROUTES_MAX:
             return (
                 "TooMany",
@@ -226,11 +255,23 @@ class _Routes:
         if owner != name:
             return "Conflict", f"{shown} belongs to the older Ingress {owner}"
         found = _backend(namespace, backend)
-        settings = replace(chosen, removes_prefix=chosen.removes_prefix and has_pattern)
-        has_tls = _certificate(self._table, host) is not None
-        route = Route(plain, is_exact and not pattern, found, ingress.metadata.name, settings, has_tls, pattern=pattern)
+        route = Route(
+            plain,
+            is_exact,
+            found,
+            ingress.metadata.name,
+            replace(chosen, target="") if chosen.target == path else chosen,
+            has_tls=_certificate(self._table, host) is not None,
+            pattern=pattern,
+            written=path,
+            is_expression=asks_for_patterns or is_marked or bool(pattern),
+            ends_anywhere=not is_marked and (asks_for_patterns or path_type == "ImplementationSpecific"),
+        )
         self._counts[namespace] += route.cost
         self._table.hosts.setdefault(host, []).append(route)
+        if chosen.app_root and host not in self._table.app_roots:
+            self._counts[namespace] += len(chosen.app_root) // CHARACTERS_OF_A_ROUTE
+            self._table.app_roots[host] = chosen.app_root
         return None
 
     def add_attached(self, attached: HostRoutes) -> tuple[str, str] | None:
@@ -258,7 +299,7 @@ def _backend(namespace: str, backend: IngressBackend) -> Backend:
 
 
 def _is_canary(ingress: Ingress) -> bool:
-    return ingress.metadata.annotations.get(f"{PREFIX}canary") == "true"
+    return is_set(ingress.metadata.annotations, "canary")
 
 
 def _certificate(table: RoutingTable, host: str) -> SecretName | None:
@@ -266,12 +307,12 @@ def _certificate(table: RoutingTable, host: str) -> SecretName | None:
     return next((table.certificates[name] for name in names if name in table.certificates), None)
 
 
-def _paths(ingress: Ingress) -> Iterable[tuple[str, str, bool, Any]]:
-    """Yield host, path, whether it is exact, and backend."""
+def _paths(ingress: Ingress) -> Iterable[tuple[str, str, str, IngressBackend]]:
+    """Yield host, path, its type, and backend."""
     for rule in ingress.spec.rules:
         for host in (rule.host.lower(), *aliases(ingress.metadata.annotations)):
             for path in rule.ingress_rule_value.http.paths:
-                yield host, path.path or "/", path.path_type == "Exact", path.backend
+                yield host, path.path or "/", path.path_type, path.backend
 
 
 def _age(ingress: Ingress) -> Age:

@@ -8,7 +8,7 @@ local ssl = require "ngx.ssl"
 local shared = ngx.shared.ingress
 local entries = {}
 
-local routes, routes_text, known_version = { hosts = {}, certificates = {}, challenges = {} }, "", 0
+local routes, routes_text, known_version = { hosts = {}, certificates = {}, challenges = {}, app_roots = {} }, "", 0
 local addresses, certificates, passwords = {}, {}, {}
 local looked_at = 0
 

@@ -34,19 +34,8 @@ function rules.matches(rule, path)
   return true
 end
 
--- The backend that a client asks for by a header or a cookie, if the route has a canary.
-local function asked_target(rule)
-  for _, each in ipairs(rule.asked_by or {}) do
-    local value = ngx.var[each[1]]
-    if value == each[2] then return rule.targets[2] end
-    if value == "never" then return rule.targets[1] end
-  end
-end
-
 -- One of the weighted backends, with the options of the route.
 function rules.target(rule)
-  local asked = asked_target(rule)
-  if asked then return asked end
   local left = rule.targets[2] and math.random(rule.total) or 0
   for _, target in ipairs(rule.targets) do
     left = left - target.weight
@@ -65,11 +54,6 @@ end
 -- The part of an address that names the port, if it must be named.
 local function suffix(scheme, port)
   return port == ports[scheme] and "" or ":" .. port
-end
-
--- The host of the current request, with the port if it must be named.
-function rules.own_host()
-  return ngx.var.host .. suffix(ngx.var.scheme, tonumber(ngx.var.server_port))
 end
 
 function rules.redirect(route, path, new_path)

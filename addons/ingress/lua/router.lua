@@ -3,6 +3,7 @@
 local balancer = require "ngx.balancer"
 local ffi = require "ffi"
 local get_request = require("resty.core.base").get_request
+local canaries = require "canaries"
 local cjson = require "cjson.safe"
 local cors = require "cors"
 local counters = require "request_counters"
@@ -11,13 +12,16 @@ local rules = require "gateway_rules"
 local limits = ngx.shared.limits
 local add_response_header = require("ngx.resp").add_header
 local passwords = require "passwords"
+local rewrites = require "rewrites"
 local source_ranges = require "source_ranges"
 local ssl = require "ngx.ssl"
 
 local router = {}
 
 local function matches(route, path)
-  if route.pattern then return ngx.re.find(path, route.pattern) ~= nil end
+  if route.pattern then return ngx.re.find(path, route.pattern, "o") ~= nil end
+  if route.groups then path = path:lower() end
+  if route.ends_anywhere and not route.exact then return path:sub(1, #route.path) == route.path end
   if route.exact or #path <= #route.path then
     return path == route.path or (not route.exact and path .. "/" == route.path)
   end
@@ -92,7 +96,6 @@ end
 
 -- The reason why a request is refused; nil: it is not.
 local function refusal(route)
-  if not source_ranges.admit(route.allowed, route.denied) then return 403, "This address has no access." end
   local size = tonumber(ngx.var.http_content_length or 0) or 0
   if route.body_bytes_max > 0 and size > route.body_bytes_max then return 413, "The request is too large." end
   -- The owner of an IPv6 address has all others that begin like it.
@@ -102,46 +105,66 @@ local function refusal(route)
 end
 
 local function change_at(location, route)
-  ngx.var.asked_host = route.host ~= "" and route.host or rules.own_host()
+  ngx.var.asked_host = route.host ~= "" and route.host or ngx.var.client_host
   return ngx.exec(location)
 end
 
+-- Pages of other origins may read the refusal too.
+local function refuse(route, status, reason)
+  if route.cors then cors.change_response(route.cors) end
+  return answer(status, reason)
+end
+
+local function app_root(host)
+  local known = entries.current()
+  if entries.of_host(known.hosts, host) then return entries.of_host(known.app_roots, host) end
+  return known.app_roots[""]
+end
+
+-- The order is that of ingress-nginx: browsers send no password with a preflight, and must send none without TLS.
 function router.route()
   local host, path = ngx.var.host, ngx.var.uri
   if path:byte(2) == 46 and answer_challenge(host, path) then return end
+  local root = path == "/" and app_root(host)
+  if root then return ngx.redirect(ngx.var.scheme .. "://" .. ngx.var.client_host .. root, 302) end
   local route = find(host, path)
   if not route then return answer(404, "No Ingress or Gateway has this host and path.") end
-  if route.is_restricted then
-    local status, reason = refusal(route)
-    if status then return answer(status, reason) end
+  if route.is_restricted and not source_ranges.admit(route.allowed, route.denied) then
+    return refuse(route, 403, "This address has no access.")
   end
   if route.cors and cors.answer_preflight(route.cors) then return end
   local rule = route.rule
-  if rule then route = rules.target(rule) end
+  if rule then route = rule.asked_by and canaries.target(route) or rules.target(rule) end
   route_of[identity()] = route
+  if route.redirect ~= "" then return rewrites.redirect(route, path) end
   if (route.always_redirects or (route.tls and route.redirects_to_tls)) and ngx.var.scheme == "http" then
     return ngx.redirect("https://" .. host .. ngx.var.request_uri, 308)
   end
-  if route.redirect ~= "" then return ngx.redirect(route.redirect, route.redirect_status) end
-  if route.app_root ~= "" and path == "/" then return ngx.redirect(route.app_root, 302) end
+  if route.is_restricted then
+    local status, reason = refusal(route)
+    if status then return refuse(route, status, reason) end
+    if route.has_passwords then ngx.req.clear_header("Authorization") end
+  end
+  if route.target ~= "" then rewrites.rewrite(route, path) end
   local new_path = rewritten(route, path)
   if rule then
     if rule.redirect then return rules.redirect(route, path, new_path) end
     if route.backend == "" then return answer(500, "The route has no backend.") end
     if rule.request then rules.change_request(rule.request) end
   end
-  if #entries.addresses(route.backend) == 0 then return answer(503, "No pod is ready to answer.") end
-  if new_path ~= path then ngx.req.set_uri(new_path) end
+  if #entries.addresses(route.backend) == 0 then return refuse(route, 503, "No pod is ready to answer.") end
+  if new_path ~= path then ngx.req.set_uri(new_path, false, true) end
   if rule and rule.mirror and rules.is_mirrored(rule.mirror) then
     ngx.var.mirrored_uri = ngx.escape_uri(new_path, 0) .. (ngx.var.is_args or "") .. (ngx.var.args or "")
     mirrored[ngx.var.request_id] = rule.mirror.backend
     return change_at("@mirrored_http", route)
   end
   if rule and rule.timed then return change_at("@timed_" .. route.protocol:lower(), route) end
+  if route.is_patient then return change_at("@patient_" .. route.protocol:lower(), route) end
   if route.host ~= "" or route.cors or route.cookie ~= "" or (rule and rule.response) then
     return change_at("@changed_" .. route.protocol:lower(), route)
   end
-  if route.protocol ~= "HTTP" then return ngx.exec(route.protocol == "GRPC" and "@grpc" or "@https") end
+  if route.protocol ~= "HTTP" then return ngx.exec("@" .. route.protocol:lower()) end
 end
 
 -- What the cookie of a client says; nil: it has none.
@@ -155,7 +178,8 @@ function router.change_response()
   if route.rule and route.rule.response then rules.change_response(route.rule.response) end
   if route.cors then cors.change_response(route.cors) end
   if route.cookie ~= "" and not cookie_of_client(route) then
-    local attributes = route.cookie_attributes .. (ngx.var.scheme == "https" and "; Secure" or "")
+    local needs_secure = ngx.var.scheme == "https" and not route.cookie_attributes:find("; Secure$")
+    local attributes = route.cookie_attributes .. (needs_secure and "; Secure" or "")
     add_response_header("Set-Cookie", route.cookie .. "=" .. ngx.var.request_id .. "; HttpOnly" .. attributes)
   end
 end

@@ -87,7 +87,10 @@ def test_the_default_backend_gets_what_no_path_has() -> None:
         ({"proxy_read_timeout": "3600"}, {"timeouts_s": (5, 60, 3600)}),
         ({"backend_protocol": "GRPC"}, {"protocol": "GRPC"}),
         ({"ssl_redirect": "false"}, {"redirects_to_tls": False}),
-        ({"rewrite_target": "/other"}, {"rewrites_to": "/other"}),
+        ({"rewrite_target": "/other"}, {"target": "/other"}),
+        ({"ssl_redirect": "False", "backend_protocol": "grpcs"}, {"redirects_to_tls": False, "protocol": "GRPCS"}),
+        ({"temporal_redirect": "http://t", "permanent_redirect": "http://p"}, {"redirect": "http://t"}),
+        ({"permanent_redirect": "http://p", "permanent_redirect_code": "308"}, {"redirect_status": 308}),
         ({"proxy_body_size": "8m"}, {"body_bytes_max": 8 * 1024 * 1024}),
         ({"proxy_body_size": "0"}, {"body_bytes_max": 0}),
         ({"temporal_redirect": "https://x.org/"}, {"redirect": "https://x.org/", "redirect_status": 302}),
@@ -120,9 +123,9 @@ def test_an_ingress_has_further_hosts() -> None:
     assert [reason for reason, _ in table.problems["other", "b"]] == ["Conflict"]
 
 
-def test_a_pattern_that_removes_a_prefix_is_understood() -> None:
+def test_a_pattern_that_only_marks_a_prefix_costs_no_more() -> None:
     [route] = compile_table([ingress("a", "/shop(/|$)(.*)", rewrite_target="/$2")]).hosts["a.example.com"]
-    assert (route.path, route.options.removes_prefix) == ("/shop", True)
+    assert (route.path, route.cost) == ("/shop", 1)
 
 
 @pytest.mark.parametrize(
@@ -139,7 +142,7 @@ def test_a_pattern_that_removes_a_prefix_is_understood() -> None:
         ({"auth_url": "http://auth"}, "/", "not supported, so all requests are refused"),
         ({"whitelist_source_range": "10.0.0.0/33"}, "/", "so all requests are refused"),
         ({}, "/a.*b$", "patterns need the annotation use-regex"),
-        ({"use_regex": "true", "rewrite_target": "/$1"}, "/a(.*)b", "no group in rewrite-target"),
+        ({"rewrite_target": "/$http_cookie"}, "/", "only the variables"),
         ({"use_regex": "true"}, "/(a", "invalid regular expression"),
         ({"use_regex": "true"}, r"/(a)\1", "invalid regular expression"),
         ({"use_regex": "true"}, "/(a{1000}){1000}", "regular expression"),
