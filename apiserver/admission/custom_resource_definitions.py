@@ -9,6 +9,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from steersman.custom_resources.kind import readable_kind
 from steersman.errors import FieldViolation
 from steersman.rules.custom_resources.proto_file import retyped_fields
+from steersman.rules.custom_resources.status_files import files_of
 from typing_extensions import override
 
 from apiserver import errors
@@ -66,12 +67,10 @@ class CustomResourceDefinitions(AdmissionPlugin):
 
 def _retyped(old: Any, new: Any) -> list[tuple[str, str]]:
     """Return the fields whose type changes, each with its version."""
-    files = {proto.version: proto.file for proto in old.status.protos}
+    files = files_of(old)
     return [
-        (proto.version, path)
-        for proto in new.status.protos
-        if proto.file != files.get(proto.version, proto.file)
-        for path in retyped_fields(
-            FileDescriptorProto.FromString(files[proto.version]), FileDescriptorProto.FromString(proto.file)
-        )
+        (version, path)
+        for version, file in files_of(new).items()
+        if file != files.get(version, file)
+        for path in retyped_fields(FileDescriptorProto.FromString(files[version]), FileDescriptorProto.FromString(file))
     ]

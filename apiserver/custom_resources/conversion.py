@@ -12,12 +12,14 @@ from steersman import kinds
 from steersman.apiextensions.v1.conversion_webhook_pb2 import ConversionRequest, ConversionResponse
 from steersman.custom_resources.kind import CustomKind
 from steersman.manifests import codec
+from steersman.rules.custom_resources.definition import REVIEW_VERSION, REVIEW_VERSIONS
+from steersman.rules.custom_resources.pruning import prune
 
 from apiserver import errors
 from apiserver.webhooks.caller import InvalidAnswer, WebhookCaller, WebhookFailure, WebhookServer
 
 METHOD = "/steersman.apiextensions.v1.ConversionWebhook/Convert"
-API_VERSION = "apiextensions.k8s.io/v1"
+GROUP = "apiextensions.k8s.io"
 TIMEOUT_S = 30
 # Of one request. The form in JSON is larger.
 OBJECTS_MAX, BYTES_MAX = 500, 1024 * 1024
@@ -67,11 +69,13 @@ class ConversionWebhook:
             "desiredAPIVersion": target.api_version,
             "objects": [{**shown, **codec.encode(obj)} for obj in objects],
         }
-        review = {"apiVersion": API_VERSION, "kind": "ConversionReview", "request": request}
+        offered = target.definition.spec.conversion.webhook.conversion_review_versions
+        version = REVIEW_VERSION if REVIEW_VERSION in offered else REVIEW_VERSIONS[-1]
+        review = {"apiVersion": f"{GROUP}/{version}", "kind": "ConversionReview", "request": request}
         sent = json.dumps(review).encode()
         body = await server.post(sent, bytes_max=_response_bytes_max(len(sent)))
         # In a thread, since the answer may be large.
-        return await asyncio.to_thread(lambda: [_decoded(target, data) for data in _converted(body, uid, len(objects))])
+        return await asyncio.to_thread(_all_decoded, target, body, uid, len(objects))
 
 
 async def _ask_by_grpc(server: WebhookServer, source: CustomKind, target: CustomKind, objects: list[Any]) -> list[Any]:
@@ -139,6 +143,10 @@ def _check_count(refusal: str, found: int, expected: int) -> None:
         raise InvalidAnswer(f"it returned {found} objects for {expected}")
 
 
+def _all_decoded(target: CustomKind, body: bytes, uid: str, count: int) -> list[Any]:
+    return [_decoded(target, data) for data in _converted(body, uid, count)]
+
+
 def _decoded(target: CustomKind, data: Any) -> Message:
     found = (data.get("apiVersion"), data.get("kind")) if isinstance(data, dict) else (None, None)
     if found != (target.api_version, target.kind):
@@ -149,9 +157,11 @@ def _decoded(target: CustomKind, data: Any) -> Message:
     data = {**data, "metadata": {name: metadata[name] for name in ("labels", "annotations") if metadata.get(name)}}
     try:
         # Fields that the schema lacks are pruned, as in objects of clients.
-        return codec.decode(target.message, data, on_unknown=lambda problem: None)
+        obj = codec.decode(target.message, data, on_unknown=lambda problem: None)
     except codec.DecodeError as error:
         raise InvalidAnswer(f"an object that it returned does not fit the schema: {error}") from error
+    prune(obj, target.schema)
+    return obj
 
 
 def _checked(old: Any, new: Any) -> bytes:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -11,7 +12,8 @@ from steersman.errors import FieldViolation
 from steersman.manifests import codec
 from steersman.rules.custom_resources import paths
 from steersman.rules.custom_resources.defaults import Defaults, has_defaults
-from steersman.rules.custom_resources.definition import WEBHOOK, schema_of
+from steersman.rules.custom_resources.definition import WEBHOOK
+from steersman.rules.custom_resources.pruning import prune
 from steersman.rules.custom_resources.schema import has_expressions
 from typing_extensions import override
 
@@ -83,7 +85,15 @@ class CustomStrategy(Strategy):
         if len(spec.versions) == 1 or spec.conversion.strategy == WEBHOOK:
             # Otherwise, these may be the fields of another version, which a client has sent back.
             obj.DiscardUnknownFields()
+        self._settle(obj)
+
+    @override
+    def prepare_status_update(self, new: Any, old: Any) -> None:
+        self._settle(new)
+
+    def _settle(self, obj: Any) -> None:
         try:
+            prune(obj, self._rules.schema)
             self._rules.set_defaults(obj)
         except (ValueError, RecursionError):
             raise errors.BadRequest("object", NOT_JSON) from None
@@ -128,12 +138,15 @@ class CustomStrategy(Strategy):
     @override
     def bumps_generation(self, new: Any, old: Any) -> bool:
         """Return whether anything but the metadata and the status has changed."""
-        skipped = {"metadata", "status"} if self.kind.has_status else {"metadata"}
-        return any(
-            getattr(new, field.name) != getattr(old, field.name)
-            or (field.has_presence and new.HasField(field.name) != old.HasField(field.name))
-            for field in new.DESCRIPTOR.fields
-            if field.name not in skipped
+        contents = [self.kind.message(), self.kind.message()]
+        for content, obj in zip(contents, (new, old), strict=True):
+            content.CopyFrom(obj)
+            for name in ("metadata", "status") if self.kind.has_status else ("metadata",):
+                content.ClearField(name)
+        # Different messages can be the same document: by the order of keys in JSON, or by notes that releases lacked.
+        return (
+            contents[0] != contents[1]
+            and len({json.dumps(codec.encode(each), sort_keys=True) for each in contents}) > 1
         )
 
     @override
@@ -149,7 +162,7 @@ class _Rules:
 
     def __init__(self, kind: CustomKind) -> None:
         self.kind = kind
-        self.schema = schema_of(kind.version_spec)
+        self.schema = kind.schema
         self.has_defaults = has_defaults(self.schema)
         self._defaults: Defaults | None = None
         self._has_expressions = has_expressions(self.schema)

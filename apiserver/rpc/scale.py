@@ -102,8 +102,8 @@ def scale_of(obj: Any, revision: int, fields: ScaleFields) -> Scale:
     metadata.name, metadata.namespace, metadata.uid = obj.metadata.name, obj.metadata.namespace, obj.metadata.uid
     metadata.resource_version = str(revision)
     metadata.creation_timestamp.CopyFrom(obj.metadata.creation_timestamp)
-    scale.spec.replicas = paths.value_at(fields.spec, obj) or 0
-    scale.status.replicas = paths.value_at(fields.status, obj) or 0
+    scale.spec.replicas = paths.count_at(fields.spec, obj)
+    scale.status.replicas = paths.count_at(fields.status, obj)
     if fields.selector:
         scale.status.selector = paths.text_at(fields.selector, obj)
         return scale

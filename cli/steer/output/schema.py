@@ -12,6 +12,7 @@ from typing import Any
 
 from steersman import kinds
 from steersman.manifests import codec
+from steersman.messages import exact_values
 
 from steer.suggestions import did_you_mean
 
@@ -72,6 +73,8 @@ def fields_of(descriptor: Any) -> Iterator[Field]:
     for field in descriptor.fields:
         if codec.is_inline(field):
             yield from fields_of(field.message_type)
+            continue
+        if exact_values.is_hidden(field):
             continue
         text = _in_names_of_manifests(texts.get(field.name, ""), descriptor)
         yield Field(field.json_name, _type_of(field), text, _inside(field))

@@ -246,6 +246,18 @@ class Environment:
         except (RuntimeError, ValueError) as error:
             raise _expression_error(str(error), source) from None
 
+    def check_types(self, text: str) -> None:
+        """Check the syntax and the types of an expression.
+
+        Raises:
+            ExpressionError: they are wrong.
+        """
+        source = Source(without_escapes(text))
+        try:
+            self._checker.compile(source.text)
+        except (RuntimeError, ValueError) as error:
+            raise _expression_error(str(error), source) from None
+
     def compile(self, text: str, *, returns: cel.Type | Iterable[cel.Type] = ()) -> Expression:
         """Compile an expression.
 

@@ -21,10 +21,12 @@ from google.protobuf.message import Message
 
 from steersman import kinds
 from steersman.manifests import codec
+from steersman.messages import exact_values
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 INT_OR_STRING = "steersman.meta.v1.IntOrString"
 STORED_SUFFIX = "__stored"
+NOTES = f"__field{exact_values.NUMBER}__"
 # Fields that exist only for the type checker have numbers that no schema reaches.
 _FIRST_NUMBER = 500_000_000
 # CEL has no fields with these names, so Kubernetes writes `self.__in__`.
@@ -117,6 +119,13 @@ class FieldNames:
             return copied
         return message_factory.GetMessageClass(original).FromString(copied.SerializeToString())
 
+    def noted_field(self, message: str, name: str) -> FieldDescriptor | None:
+        """Return the original of a list or map whose `[]` or `{}` is a note; see `messages/exact_values.py`."""
+        original = self._originals.get(message)
+        if original is None or not exact_values.has_notes(original):
+            return None
+        return next((each for each in original.fields if each.is_repeated and identifier(each.json_name) == name), None)
+
     def inline_path(self, message: str, field: str) -> tuple[str, ...]:
         """Return the inline fields that lead to a field of a manifest; empty: the message has it itself."""
         return self._inline.get((message, field), ())
@@ -153,7 +162,7 @@ class FieldNames:
         maps: list[tuple[descriptor_pb2.FieldDescriptorProto, descriptor_pb2.DescriptorProto]] = []
         for field in copied.field:
             source = original.fields_by_name[field.name]
-            field.name = _identifier(source.json_name) or f"__field{field.number}__"
+            field.name = identifier(source.json_name) or f"__field{field.number}__"
             field.ClearField("json_name")
             field.ClearField("options")
             if codec.is_map(source):
@@ -166,7 +175,7 @@ class FieldNames:
         _rename_entries(original.full_name, maps, {field.name for field in copied.field})
         taken = {field.name for field in copied.field}
         for source, path in checked:
-            name = _identifier(source.json_name)
+            name = identifier(source.json_name)
             if name and name not in taken:
                 copied.field.append(_for_checking(source, name, _FIRST_NUMBER + len(copied.field)))
                 taken.add(name)
@@ -211,7 +220,7 @@ def _is_object(descriptor: Descriptor) -> bool:
     return is_metadata and "kind" not in descriptor.fields_by_name
 
 
-def _identifier(name: str) -> str:
+def identifier(name: str) -> str:
     """Return the name of a field in expressions, as Kubernetes escapes it; empty if it has none."""
     if name in _KEYWORDS:
         return f"__{name}__"

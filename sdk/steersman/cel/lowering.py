@@ -3,6 +3,7 @@
 volumes[0].hostPath        volumes[0].volumeSource.hostPath
 rollingUpdate.maxSurge     a number or a string, from the message IntOrString
 object.?spec.?maxSurge     the same, as an optional value
+has(spec.hosts)            also true for the `[]` of a custom resource, which is a note beside the field
 format.uuid().validate(s)  an optional value, from a list of errors
 """
 
@@ -15,9 +16,11 @@ from typing import Any
 from google.protobuf.descriptor import FieldDescriptor
 
 from steersman.cel.errors import ExpressionError
-from steersman.cel.field_names import STORED_SUFFIX, FieldNames
+from steersman.cel.field_names import NOTES, STORED_SUFFIX, FieldNames, identifier
 from steersman.cel.functions import formats
 from steersman.expression.v1.syntax_tree_pb2 import CheckedExpression, Node, Type
+from steersman.messages import exact_values
+from steersman.messages.conversion import semantics
 
 _STRING_TYPE = 1  # of an IntOrString
 _OPTIONAL_SELECT = "_?._"
@@ -25,7 +28,7 @@ _OPTIONAL_SELECT = "_?._"
 # Kubernetes escapes words that CEL reserves. As names of fields CEL accepts these ones.
 _ESCAPED = re.compile(
     r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|(?<=\.)__(as|break|const|continue|else|for|function|if|import|let|loop"""
-    r"""|package|namespace|return)__(?!\w)"""
+    r"""|package|namespace|return|var|void|while)__(?!\w)"""
 )
 
 
@@ -128,18 +131,56 @@ class _Lowering:
         message, is_optional = self._message(select.operand)
         path, stored = self._field(message, select.field)
         self._go_through(select.operand, path)
-        if stored is not None:
+        noted = self._names.noted_field(message, select.field)
+        if noted is not None and select.test_only:
+            node.CopyFrom(self._call("_||_", "logical_or", node, self._is_empty(select.operand, noted, is_optional)))
+        elif noted is not None and is_optional:
+            self._or_empty(node, select.operand, noted, is_optional)
+        elif stored is not None:
             select.field = stored.name
             if not select.test_only:
                 node.CopyFrom(self._plain_optional(node) if is_optional else self._plain(node))
 
     def _optional_select(self, node: Node) -> None:
         operand, field = node.call_expr.args
-        path, stored = self._field(self._message(operand)[0], field.const_expr.string_value)
+        message, is_optional = self._message(operand)
+        path, stored = self._field(message, field.const_expr.string_value)
         self._go_through(operand, path)
-        if stored is not None:
+        noted = self._names.noted_field(message, field.const_expr.string_value)
+        if noted is not None:
+            self._or_empty(node, operand, noted, is_optional)
+        elif stored is not None:
             field.const_expr.string_value = stored.name
             node.CopyFrom(self._plain_optional(node))
+
+    def _or_empty(self, node: Node, operand: Node, field: FieldDescriptor, is_optional: bool) -> None:
+        """Give the optional value of a list or map a value if the document has `[]` or `{}`."""
+        empty = self._new()
+        is_map = field.message_type is not None and field.message_type.GetOptions().map_entry
+        (empty.struct_expr if is_map else empty.list_expr).SetInParent()
+        some = self._call("optional.of", "optional_of", empty)
+        node.CopyFrom(self._call("_?_:_", "conditional", self._is_empty(operand, field, is_optional), some, node))
+
+    def _is_empty(self, operand: Node, field: FieldDescriptor, is_optional: bool) -> Node:
+        """Return the condition that the document has `[]` or `{}` in a field of a custom resource."""
+        if is_optional:
+            inside = self._is_empty(self._member("value", "optional_value", operand), field, False)
+            return self._call("_&&_", "logical_and", self._member("hasValue", "optional_hasValue", operand), inside)
+        notes, values, number, empty = (self._new() for _ in range(4))
+        for select, name in ((notes, NOTES), (values, identifier(field.json_name))):
+            select.select_expr.operand.CopyFrom(operand)
+            select.select_expr.field = name
+        number.const_expr.int64_value = field.number
+        empty.const_expr.string_value = exact_values.EMPTY
+        noted = self._call("_==_", "equals", self._call("_[_]", "index_map", notes, number), empty)
+        has_note = self._call("@in", "in_map", number, notes)
+        if semantics(field).always:
+            says_empty = self._call("_||_", "logical_or", self._call("!_", "logical_not", has_note), noted)
+        else:
+            says_empty = self._call("_&&_", "logical_and", has_note, noted)
+        values.select_expr.test_only = True
+        has_no_values = self._call("!_", "logical_not", values)
+        return self._call("_&&_", "logical_and", has_no_values, says_empty)
 
     def _validate(self, node: Node) -> None:
         call = node.call_expr

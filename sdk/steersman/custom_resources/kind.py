@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import importlib
 import threading
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -17,10 +18,12 @@ from typing_extensions import override
 
 from steersman import messages
 from steersman.kinds import Kind
-from steersman.rules.custom_resources import service_names
+from steersman.messages import exact_values
+from steersman.rules.custom_resources import schema, service_names, status_files
 
 # The messages of different clusters, and of one kind over time, have the same names. Here they also have a package.
 PACKAGE = "steersman.custom"
+_SCALE = "steersman/autoscaling/v1/scale.proto"
 _adding = threading.Lock()
 
 
@@ -42,6 +45,11 @@ class CustomKind(Kind):
     def version_spec(self) -> Any:
         """The version in the definition: schema, subresources and columns."""
         return self.definition.spec.versions[self.index]
+
+    @cached_property
+    def schema(self) -> Any:
+        """The schema of the version as plain data."""
+        return schema.parse(self.version_spec.schema.open_api_v3_schema.raw)
 
     @property
     @override
@@ -68,9 +76,13 @@ class CustomKind(Kind):
         return message
 
     def _renamed(self) -> bytes:
-        """Return the file with the package of this process. Names in it are relative to the package."""
+        """Return the file with hidden fields and the package of this process. Names in it are relative to that."""
         file = FileDescriptorProto.FromString(self.file)
         file.name, file.package = f"{self.module}.proto", self.module
+        if _SCALE in file.dependency:
+            # Adds the file to the pool; a client may not have needed it so far.
+            importlib.import_module("steersman.autoscaling.v1.scale_pb2")
+        exact_values.add_field(file.message_type[0])
         return file.SerializeToString()
 
     @cached_property
@@ -97,7 +109,7 @@ def versions_of(definition: Any) -> list[CustomKind]:
     """Return the kind of each version, also of those that are not served; otherwise as `kinds_of`."""
     if not any(each.type == "Established" and each.status == "True" for each in definition.status.conditions):
         return []
-    files = {proto.version: proto.file for proto in definition.status.protos}
+    files = status_files.files_of(definition)
     spec, names = definition.spec, definition.status.accepted_names
     found = []
     for index, version in enumerate(spec.versions):

@@ -3,6 +3,11 @@
 The descriptors define the form: `json_name` contains the names, the `inline` option merges a message's fields into its
 parent, `google.protobuf.Timestamp` is an RFC 3339 string, `StringValue` a quantity, and `IntOrString` an integer or a
 string. Decoding reports all errors with their paths, not only the first.
+
+For custom kinds `encode(decode(cls, document))` equals the document, with its `[]`, `{}`, `null` and whole numbers;
+only `metadata` is treated as in built-in kinds. Their messages have a hidden field for that
+(`messages/exact_values.py`). It is in the descriptor and in `ListFields()`, but `field_named` never returns it, and
+documents never contain it.
 """
 
 from __future__ import annotations
@@ -10,8 +15,8 @@ from __future__ import annotations
 import base64
 import binascii
 import json
-import math
 import re
+import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -23,6 +28,7 @@ from google.protobuf.message import Message
 
 from steersman import kinds
 from steersman.manifests import older_versions
+from steersman.messages import exact_values
 from steersman.messages.conversion import is_inline as is_inline
 from steersman.messages.conversion import semantics as semantics
 
@@ -38,6 +44,7 @@ _INTEGER_RANGES = {
 _TIMESTAMP = "google.protobuf.Timestamp"
 _STRING_VALUE = "google.protobuf.StringValue"
 _INT_OR_STRING = "steersman.meta.v1.IntOrString"
+_OBJECT_META = "steersman.meta.v1.ObjectMeta"
 # Messages that hold JSON of any form as bytes.
 _JSON = frozenset({"steersman.meta.v1.FieldsV1", "steersman.meta.v1.RawExtension"})
 
@@ -103,6 +110,9 @@ class _Shape:
     others: FieldDescriptor | None = None
     """The map for the fields that the message does not define."""
 
+    is_exact: bool = False
+    """True if the message has notes for the values that its fields cannot hold."""
+
 
 @cache
 def _shape(descriptor: Descriptor) -> _Shape:
@@ -114,9 +124,9 @@ def _shape(descriptor: Descriptor) -> _Shape:
         elif is_inline(field):
             for name, (way, inner) in _shape(field.message_type).fields.items():
                 fields[name] = ((field, *way), inner)
-        else:
+        elif not exact_values.is_hidden(field):
             fields[field.json_name] = ((), field)
-    return _Shape(fields, others)
+    return _Shape(fields, others, exact_values.has_notes(descriptor))
 
 
 def value_of_map(field: FieldDescriptor) -> FieldDescriptor:
@@ -246,14 +256,22 @@ class _Decoder:
                 else:
                     self.problems.append(problem)
                 continue
+            way, field = found
+            if shape.is_exact and not _is_metadata(field):
+                value, note = exact_values.split(field, value)
+                if note is not None:
+                    exact_values.notes_of(message)[field.number] = note
             if value is None:
                 continue
-            way, field = found
             target = message
             for step in way:
                 target = getattr(target, step.name)
                 target.SetInParent()
             self.field(target, field, value, here)
+        if shape.is_exact:
+            for field in _always(message.DESCRIPTOR):
+                if field.json_name not in data:
+                    exact_values.notes_of(message)[field.number] = exact_values.MISSING
 
     def field(self, target: Message, field: FieldDescriptor, value: Any, path: Path) -> None:
         if is_map(field):
@@ -377,7 +395,7 @@ class _Decoder:
             return value
         if field.enum_type is not None:
             return self.enum(field.enum_type, value, path)
-        if isinstance(value, (int, float)) and not isinstance(value, bool) and math.isfinite(value):
+        if isinstance(value, (int, float)) and not isinstance(value, bool) and abs(value) <= sys.float_info.max:
             return float(value)
         self.fail(path, f"expected a number, got {describe(value)}")
         return None
@@ -388,6 +406,10 @@ class _Decoder:
             return int(enum.values_by_name[value].number)
         self.fail(path, f"expected one of {', '.join(enum.values_by_name)}; got {describe(value)}")
         return None
+
+
+def _is_metadata(field: FieldDescriptor) -> bool:
+    return field.message_type is not None and field.message_type.full_name == _OBJECT_META
 
 
 def _key(key: Any) -> Any:
@@ -453,6 +475,25 @@ def encode_object(message: Message) -> dict[str, Any]:
     return {"apiVersion": kind.api_version, "kind": kind.kind, **encode(message)}
 
 
+def encode_field(message: Message, field: FieldDescriptor) -> Any:
+    """Return one field of a message as `encode` has it; `exact_values.ABSENT` if it has none."""
+    value = getattr(message, field.name)
+    found: Any = exact_values.ABSENT
+    if len(value) if field.is_repeated else message.HasField(field.name):
+        found = _encode_field(field, value)
+    note = exact_values.notes_of(message).get(field.number) if _shape(message.DESCRIPTOR).is_exact else None
+    if note is None and field.is_repeated and semantics(field).always:
+        note = exact_values.EMPTY
+    return found if note is None else exact_values.joined(field, found, note)
+
+
+def _encode_field(field: FieldDescriptor, value: Any) -> Any:
+    if is_map(field):
+        value_field = value_of_map(field)
+        return {key: _encode_value(value_field, value[key]) for key in sorted(value)}
+    return [_encode_value(field, item) for item in value] if field.is_repeated else _encode_value(field, value)
+
+
 @cache
 def _always(descriptor: Descriptor) -> tuple[FieldDescriptor, ...]:
     """Return the fields that are written even if they are zero."""
@@ -467,12 +508,12 @@ def _encode_into(message: Message, data: dict[str, Any]) -> None:
             data[field.json_name] = getattr(message, field.name)
     for field, value in message.ListFields():
         if is_map(field):
-            value_field = value_of_map(field)
-            entries = {key: _encode_value(value_field, value[key]) for key in sorted(value)}
-            if _holds_other_fields(field):
-                data.update(entries)
+            if exact_values.is_hidden(field):
+                _join_notes(message, value, data)
+            elif _holds_other_fields(field):
+                data.update(_encode_field(field, value))
             else:
-                data[field.json_name] = entries
+                data[field.json_name] = _encode_field(field, value)
         elif field.is_repeated:
             data[field.json_name] = [_encode_value(field, item) for item in value]
         elif is_inline(field):
@@ -481,11 +522,30 @@ def _encode_into(message: Message, data: dict[str, Any]) -> None:
             data[field.json_name] = _encode_value(field, value)
 
 
+def _join_notes(message: Message, notes: Mapping[int, str], data: dict[str, Any]) -> None:
+    """Put the exact values into the data of a message, whose other fields are in it: the notes come last."""
+    fields: Any = message.DESCRIPTOR.fields_by_number
+    for number in sorted(notes):
+        field = fields.get(number)
+        # Other versions of the kind have further fields.
+        if field is None or _is_metadata(field) or field.json_name not in _shape(message.DESCRIPTOR).fields:
+            continue
+        is_set = len(getattr(message, field.name)) if field.is_repeated else message.HasField(field.name)
+        value = exact_values.joined(field, data[field.json_name] if is_set else exact_values.ABSENT, notes[number])
+        if value is exact_values.ABSENT:
+            data.pop(field.json_name, None)
+        else:
+            data[field.json_name] = value
+
+
 def _encode_value(field: FieldDescriptor, value: Any) -> Any:
     if field.enum_type is not None:
         known = field.enum_type.values_by_number.get(value)
         return known.name if known is not None else value
     if field.message_type is None:
+        if type(value) is float:
+            # JSON has one type of number, and Kubernetes writes whole ones without a fraction.
+            return int(value) if value.is_integer() and abs(value) <= exact_values.WHOLE_MAX else value
         return base64.b64encode(value).decode() if field.type == FieldDescriptor.TYPE_BYTES else value
     return encode_value(value)
 

@@ -19,6 +19,7 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
+from steersman.messages import exact_values
 from steersman.meta.v1 import annotations_pb2
 
 Convert = Callable[[Any], Any]
@@ -68,7 +69,8 @@ def fields_of(descriptor: Descriptor) -> dict[str, Field]:
                 found[name] = inner._replace(way=(field.name, *inner.way))
     # Own fields win over those of inlined messages.
     for field in descriptor.fields:
-        found[field.json_name] = found[field.name] = Field(field.name, (), field)
+        if not exact_values.is_hidden(field):
+            found[field.json_name] = found[field.name] = Field(field.name, (), field)
     return found
 
 
@@ -106,7 +108,9 @@ class Converter:
     def _rules_of_fields(self) -> Iterator[tuple[str, Rule | None]]:
         for name, field in fields_of(self._descriptor).items():
             convert = _conversion(field.descriptor)
-            if field.way or is_inline(field.descriptor):
+            if exact_values.has_notes(self._descriptor):
+                yield name, _exact_rule(field.descriptor, convert)
+            elif field.way or is_inline(field.descriptor):
                 yield name, _inline_rule(field, convert)
             elif convert is not None:
                 yield name, _rule(field.name, convert)
@@ -140,6 +144,18 @@ def _conversion(field: FieldDescriptor) -> Convert | None:
 def _rule(name: str, convert: Convert) -> Rule:
     def rule(made: dict[str, Any], value: Any) -> None:
         made[name] = convert(value)
+
+    return rule
+
+
+def _exact_rule(field: FieldDescriptor, convert: Convert | None) -> Rule:
+    """Return the rule for a field of a custom kind, which keeps `[]`, `{}` and large numbers as a document does."""
+
+    def rule(made: dict[str, Any], value: Any) -> None:
+        value, note = (value, None) if semantics(field).other_fields else exact_values.split(field, value)
+        if note is not None:
+            made.setdefault(exact_values.NAME, {})[field.number] = note
+        made[field.name] = value if convert is None else convert(value)
 
     return rule
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from operator import attrgetter
 from typing import Any, NoReturn
 
+from steersman.messages import exact_values
 from steersman.messages.conversion import Field, converter_of, fields_of, is_inline
 from steersman.messages.display import extend_value
 
@@ -23,6 +24,8 @@ def extend(message_class: Any) -> None:
             if field.way and name == field.name:
                 way = ".".join((*field.way, name))
                 setattr(message_class, name, property(attrgetter(way), doc=f"The field {way}."))
+    if exact_values.has_notes(descriptor):
+        message_class.ClearField = _clear_field(message_class.ClearField)
     if descriptor.full_name == _INT_OR_STRING:
         message_class.__eq__ = _equals(message_class.__eq__)
         # That of messages does not ask __eq__.
@@ -65,10 +68,24 @@ def _replace(message: Any, field: Field, value: Any) -> None:
     """Set a field that protobuf does not assign to: a message, a list or a map. The value is copied."""
     for step in field.way:
         message = getattr(message, step)
+    if field.descriptor.is_repeated and value is getattr(message, field.name):
+        # The second half of `+=` and `|=`.
+        return
     # Convert first, so that an error changes nothing, and a message may be assigned to its own field.
     new = type(message)(**{field.name: value})
     message.ClearField(field.name)
     message.MergeFrom(new)
+
+
+def _clear_field(original: Callable[..., None]) -> Callable[..., None]:
+    def ClearField(self: Any, field_name: str) -> None:
+        """Remove a field, even if it is `[]`, `{}` or `null`."""
+        original(self, field_name)
+        field, notes = self.DESCRIPTOR.fields_by_name.get(field_name), exact_values.notes_of(self)
+        if field is not None and field.number in notes:
+            del notes[field.number]
+
+    return ClearField
 
 
 def _raise(descriptor: Any, fields: dict[str, Any], error: Exception) -> NoReturn:

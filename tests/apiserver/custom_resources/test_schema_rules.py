@@ -13,7 +13,8 @@ from steersman.meta.v1 import JSON_PATCH
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 
-STRING = {"type": "string"}
+STRING, INTEGER = {"type": "string"}, {"type": "integer"}
+FREE = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 
 
 def spec(**properties: Any) -> dict[str, Any]:
@@ -40,7 +41,7 @@ async def test_defaults_are_set_on_create_and_in_objects_that_are_older_than_the
     assert codec.encode(await tabs.get("old"))["spec"] == expected
     assert [codec.encode(obj)["spec"] for obj in await tabs.list()] == [expected]
     made = await tabs.create(custom(tabs, "new", spec={"a": "", "list": []}))
-    assert codec.encode(made)["spec"] == {"a": ""}, "a value that is set stays"
+    assert codec.encode(made)["spec"] == {"a": "", "list": []}, "a value that is set stays"
     assert not (await tabs.create(custom(tabs, "empty"))).HasField("spec"), "fields of a missing object get no defaults"
 
 
@@ -234,3 +235,26 @@ async def test_a_schema_that_is_not_json_is_rejected(api: Api) -> None:
     wanted.spec.versions[0].schema.open_api_v3_schema.raw = b"[" * 100_000
     with pytest.raises(errors.Invalid, match="required: a schema of type object"):
         await create(api, wanted)
+
+
+@pytest.mark.parametrize(
+    "schema",
+    [FREE, {**spec(a=STRING), **FREE}, spec(pool=FREE), spec(pool={"type": "object", "additionalProperties": INTEGER})],
+    ids=["JSON", "preserved", "JSON below", "map"],
+)
+async def test_replicas_can_be_in_fields_that_the_schema_does_not_name(api: Api, schema: Any) -> None:
+    scale = {"specReplicasPath": ".spec.pool.size", "statusReplicasPath": ".status.absent"}
+    tabs = await create(api, definition(version(spec=schema, subresources={"scale": scale})))
+    await tabs.create(custom(tabs, "a", spec={"pool": {"size": 2, "other": 1}}))
+    assert (await tabs.get_scale("a")).spec.replicas == 2
+    assert codec.encode(await tabs.scale("a", 5))["spec"] == {"pool": {"size": 5, "other": 1}}
+
+
+async def test_a_definition_as_large_as_that_of_argo_workflows_is_served_and_keeps_its_numbers(api: Api) -> None:
+    part = spec(**{f"aFieldWithALongName{number}": {**STRING, "description": "x" * 70} for number in range(100)})
+    parts = {f"part{number}": part for number in range(90)}
+    tabs = await create(api, definition(version(spec=spec(**parts))))
+    assert tabs.kind.definition.status.compressed_protos
+    await tabs.create(custom(tabs, "a", spec={"part7": {"aFieldWithALongName3": "kept"}}))
+    changed = await api.resource(CustomResourceDefinition).update(definition(version(spec=spec(part7=part))))
+    assert codec.encode(await client_of(api, changed).get("a"))["spec"] == {"part7": {"aFieldWithALongName3": "kept"}}

@@ -29,7 +29,7 @@ def judge(kind: kinds.Kind, seed: int) -> None:
     scramble(wild, source, source.choice([0.05, 0.3, 0.7]))
     if kind.kind == "CustomResourceDefinition":
         # Only the apiserver writes them: writers get the stored ones before any other step.
-        del wild.status.protos[:]
+        del wild.status.protos[:], wild.status.compressed_protos[:]
     new: Message = type(wild)()
     new.CopyFrom(wild)
     violations(prepared(wild))

@@ -6,6 +6,7 @@ import pytest
 from steersman.custom_resources import proto
 from steersman.custom_resources.kind import kinds_of
 from steersman.manifests import codec
+from steersman.messages import exact_values
 from steersman.rules.custom_resources import definition as rules
 
 HEAD = """syntax = "proto3";
@@ -29,7 +30,8 @@ def test_fields_keep_the_numbers_and_types_of_the_file() -> None:
     [kind] = kinds_of(made)
     data = {"spec": {"one": {"longName": "a"}, "many": {"k": {"longName": "b"}}, "sizes": [1]}}
     spec = kind.message.DESCRIPTOR.fields_by_name["spec"].message_type
-    assert {field.name: field.number for field in spec.fields} == {"one": 7, "many": 5, "sizes": 9}
+    shown = [field for field in spec.fields if not exact_values.is_hidden(field)]
+    assert {field.name: field.number for field in shown} == {"one": 7, "many": 5, "sizes": 9}
     assert spec.fields_by_name["one"].message_type.fields_by_name["long_name"].number == 3
     assert codec.encode(codec.decode(kind.message, data)) == data
 

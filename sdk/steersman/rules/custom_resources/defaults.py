@@ -10,7 +10,8 @@ from typing import Any
 from google.protobuf.message import Message
 
 from steersman.manifests import codec
-from steersman.rules.custom_resources.schema import Form, Schema, form
+from steersman.messages import exact_values
+from steersman.rules.custom_resources.schema import Form, Schema, form, schema_of_entry
 
 
 def has_defaults(schema: Schema) -> bool:
@@ -30,6 +31,8 @@ class _Field:
         is_map: whether it is a map.
         is_repeated: whether it is a list or a map.
         default: a message with only the default; None: the field has none.
+        number: its number.
+        present_notes: the starts of the notes that stand for a value, such as `[]`.
         inner: the defaults of its values; None: they have none.
         json: schema of the values, if they are JSON.
     """
@@ -38,6 +41,8 @@ class _Field:
     is_map: bool
     is_repeated: bool
     default: Message | None
+    number: int
+    present_notes: tuple[str, ...]
     inner: Defaults | None
     json: Schema | None
 
@@ -54,22 +59,38 @@ class Defaults:
         ]
 
     def apply(self, message: Any) -> None:
-        """Set the fields that have a default and no value."""
+        """Set the absent fields that have a default. `[]`, `{}` and a `null` that the schema allows are values."""
         for field in self._fields:
             value = getattr(message, field.name)
             if not (len(value) if field.is_repeated else message.HasField(field.name)):
-                if field.default is None:
+                if field.default is None or _note(message, field.number).startswith(field.present_notes):
                     continue
+                message.ClearField(field.name)
                 message.MergeFrom(field.default)
                 value = getattr(message, field.name)
             if field.inner is None and field.json is None:
                 continue
             each = value.values() if field.is_map else value if field.is_repeated else [value]
+            if field.inner is not None and field.is_repeated and not field.is_map:
+                each = _without_nulls(each, _note(message, field.number))
             for item in each:
                 if field.inner is not None:
                     field.inner.apply(item)
                 elif field.json is not None:
-                    item.raw = json.dumps(_completed(json.loads(item.raw or b"null"), field.json)).encode()
+                    data = completed(json.loads(item.raw or b"{}"), field.json)
+                    item.raw = json.dumps(data, separators=(",", ":")).encode()
+
+
+def _without_nulls(items: Any, note: str) -> Any:
+    """Return the messages of a list, except for the ones that stand for `null`."""
+    if not note.startswith('{"'):
+        return items
+    nulls = json.loads(note)
+    return [item for index, item in enumerate(items) if str(index) not in nulls]
+
+
+def _note(message: Any, number: int) -> str:
+    return str(exact_values.notes_of(message).get(number, "")) if exact_values.has_notes(message.DESCRIPTOR) else ""
 
 
 def _field(message: type[Message], name: str, schema: Schema) -> _Field | None:
@@ -78,8 +99,8 @@ def _field(message: type[Message], name: str, schema: Schema) -> _Field | None:
         return None
     _, field = found
     default = None
-    if "default" in schema:
-        default = codec.decode(message, {name: schema["default"]}, on_unknown=lambda _: None, is_part=True)
+    if schema.get("default") is not None:
+        default = only_field(message, name, schema["default"])
     shape = form(schema)
     values = schema["items"] if shape is Form.LIST else schema["additionalProperties"] if shape is Form.MAP else schema
     inner, raw = None, None
@@ -89,7 +110,18 @@ def _field(message: type[Message], name: str, schema: Schema) -> _Field | None:
     elif has_defaults({key: value for key, value in values.items() if key != "default"}):
         # Protobuf has no type for these values, so they are JSON.
         raw = values
-    return _Field(field.name, codec.is_map(field), field.is_repeated, default, inner, raw)
+    present = ("{", "null") if schema.get("nullable") else ("{",)
+    return _Field(field.name, codec.is_map(field), field.is_repeated, default, field.number, present, inner, raw)
+
+
+def only_field(message: type[Message], name: str, value: Any) -> Message:
+    """Return a message that sets one field when it is merged into another message."""
+    made = codec.decode(message, {name: value}, on_unknown=lambda _: None, is_part=True)
+    if exact_values.has_notes(made.DESCRIPTOR):
+        notes = exact_values.notes_of(made)
+        for number in [number for number, note in notes.items() if note == exact_values.MISSING]:
+            del notes[number]
+    return made
 
 
 def _class_of(descriptor: Any) -> type[Message]:
@@ -99,16 +131,15 @@ def _class_of(descriptor: Any) -> type[Message]:
     return made
 
 
-def _completed(data: Any, schema: Schema) -> Any:
-    """Return plain data with the defaults of its schema."""
+def completed(data: Any, schema: Schema) -> Any:
+    """Return a copy of plain data with the defaults of its schema."""
     if isinstance(data, dict):
-        for name, inner in (schema.get("properties") or {}).items():
-            if name not in data and "default" in inner:
-                data[name] = inner["default"]
-            if name in data:
-                data[name] = _completed(data[name], inner)
-        if isinstance(schema.get("additionalProperties"), Mapping):
-            return {name: _completed(value, schema["additionalProperties"]) for name, value in data.items()}
-    elif isinstance(data, list) and isinstance(schema.get("items"), Mapping):
-        return [_completed(item, schema["items"]) for item in data]
+        absent = {
+            name: inner["default"]
+            for name, inner in (schema.get("properties") or {}).items()
+            if name not in data and inner.get("default") is not None
+        }
+        return {name: completed(value, schema_of_entry(schema, name) or {}) for name, value in (data | absent).items()}
+    if isinstance(data, list) and isinstance(schema.get("items"), Mapping):
+        return [completed(item, schema["items"]) for item in data]
     return data

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator
 from typing import Any
@@ -12,7 +11,7 @@ from google.protobuf.timestamp_pb2 import Timestamp
 
 from steersman import kinds
 from steersman.errors import FieldViolation
-from steersman.rules.custom_resources import paths, proto_file, schema, service_names
+from steersman.rules.custom_resources import paths, proto_file, schema, service_names, status_files
 from steersman.rules.defaults.admission import webhook_address
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import unchanged
@@ -22,6 +21,8 @@ from steersman.rules.validation.webhook_address import violations as address_vio
 FINALIZER = names.CUSTOM_RESOURCE_CLEANUP
 NAMESPACED, CLUSTER = "Namespaced", "Cluster"
 WEBHOOK, REVIEW_VERSION = "Webhook", "v1"
+# Their reviews have the same fields.
+REVIEW_VERSIONS = (REVIEW_VERSION, "v1beta1")
 _KIND = re.compile(r"[A-Za-z](?:[-A-Za-z0-9]{0,61}[A-Za-z0-9])?")
 VERSIONS_MAX, SELECTABLE_MAX = 30, 8
 
@@ -41,7 +42,7 @@ def default(obj: Any) -> None:
 def schema_of(version: Any) -> Any:
     """Return the schema of a version as plain data; None if it has none or it is not JSON."""
     try:
-        return json.loads(version.schema.open_api_v3_schema.raw or b"null")
+        return schema.parse(version.schema.open_api_v3_schema.raw)
     except (ValueError, RecursionError):
         return None
 
@@ -57,17 +58,15 @@ def complete_status(obj: Any) -> None:
     if validate(obj):
         return
     spec, status = obj.spec, obj.status
-    files = {each.version: FileDescriptorProto.FromString(each.file) for each in status.protos}
+    files = _files(obj)
     for version in spec.versions:
         own = [files[version.name]] if version.name in files else []
         others = [file for name, file in files.items() if name != version.name]
         given = [proto_file.numbers_of(version)] if version.schema.field_numbers else []
         previous = own + others + given
         files[version.name] = proto_file.proto_file(spec, version.name, schema_of(version), previous)
-    del status.protos[:]
     # Files of removed versions stay, because the numbers of their fields must not be used again.
-    for name, file in files.items():
-        status.protos.add(version=name, file=file.SerializeToString(deterministic=True))
+    status_files.set_files(obj, {name: file.SerializeToString(deterministic=True) for name, file in files.items()})
     stored = next(version.name for version in spec.versions if version.storage)
     if stored not in status.stored_versions:
         status.stored_versions.append(stored)
@@ -83,9 +82,13 @@ def complete_status(obj: Any) -> None:
         set_condition(status, "Established", "False", "BuiltInKind", text, now)
 
 
+def _files(obj: Any) -> dict[str, FileDescriptorProto]:
+    return {version: FileDescriptorProto.FromString(file) for version, file in status_files.files_of(obj).items()}
+
+
 def number_conflicts(obj: Any) -> list[FieldViolation]:
     """Return the fields whose numbers cannot be those that the definition asks for, because others are in use."""
-    files = {each.version: FileDescriptorProto.FromString(each.file) for each in obj.status.protos}
+    files = _files(obj)
     return [
         FieldViolation(f"spec.versions[{index}].schema.fieldNumbers", f"{path} has another number in this cluster")
         for index, version in enumerate(obj.spec.versions)
@@ -114,8 +117,7 @@ def set_condition(status: Any, type_: str, value: str, reason: str, message: str
 
 def restore_protos(new: Any, old: Any) -> None:
     """Restore what clients cannot change in the status, because stored objects depend on it."""
-    del new.status.protos[:]
-    new.status.protos.extend(old.status.protos)
+    new.status.protos, new.status.compressed_protos = old.status.protos, old.status.compressed_protos
     new.status.accepted_names.CopyFrom(old.status.accepted_names)
 
 
@@ -146,8 +148,8 @@ def _conversion(conversion: Any) -> Iterator[FieldViolation]:
             yield FieldViolation(f"{path}.webhook", f"is only for the strategy {WEBHOOK}")
         return
     yield from address_violations(f"{path}.webhook.clientConfig", conversion.webhook.client_config)
-    if REVIEW_VERSION not in conversion.webhook.conversion_review_versions:
-        yield FieldViolation(f"{path}.webhook.conversionReviewVersions", f"must include {REVIEW_VERSION}")
+    if not set(REVIEW_VERSIONS) & set(conversion.webhook.conversion_review_versions):
+        yield FieldViolation(f"{path}.webhook.conversionReviewVersions", "must include " + " or ".join(REVIEW_VERSIONS))
 
 
 def _names(spec: Any) -> Iterator[FieldViolation]:
@@ -219,8 +221,10 @@ def _fields(version: Any, data: schema.Schema, path: str) -> Iterator[FieldViola
             ("statusReplicasPath", scale.status_replicas_path, ".status."),
         ):
             found = paths.schema_at(paths.parse(value), data) if paths.is_simple(value) else None
-            if not value.startswith(start) or found is None or schema.form(found) is not schema.Form.INTEGER:
-                text = f"{names.show(value)} is not the path of an integer in the schema that begins with {start}"
+            # The schema need not have the field: it may be a preserved one.
+            is_integer = found is None or schema.form(found) in (schema.Form.INTEGER, schema.Form.JSON)
+            if not (value.startswith(start) and paths.is_simple(value) and is_integer):
+                text = f"{names.show(value)} is not the path of an integer that begins with {start}"
                 yield FieldViolation(f"{path}.subresources.scale.{name}", text)
 
 

@@ -1,19 +1,23 @@
 """Rules of a schema in CEL: `x-kubernetes-validations`.
 
-`self` is the value that the schema describes: a message with Kubernetes' names, a scalar, or plain data for lists, maps
-and JSON. `oldSelf` is its value before an update. Rules that use it are skipped for new values, and in lists and maps.
+`self` is the value that the schema describes, as plain data (`rule_values.py`), so `has()` sees what a client sees.
+`oldSelf` is its value before an update. Rules that use it are skipped for new values, unless they have
+`optionalOldSelf`; elements of lists have an old value only if the list has keys.
 """
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
+from google.protobuf import duration_pb2, timestamp_pb2
 from google.protobuf.message import Message
 
+from steersman import kinds
 from steersman.cel.environment import (
     BOOL,
     DYNAMIC,
@@ -24,20 +28,28 @@ from steersman.cel.environment import (
     EvaluationError,
     Expression,
     ExpressionError,
+    Values,
 )
-from steersman.cel.field_names import FieldNames
+from steersman.cel.field_names import FieldNames, identifier
 from steersman.errors import FieldViolation
 from steersman.manifests import codec
-from steersman.rules.custom_resources.schema import VALIDATIONS, Schema, has_expressions
+from steersman.rules.custom_resources import rule_values
+from steersman.rules.custom_resources.schema import LIST_TYPE, MAP_KEYS, VALIDATIONS, Schema, has_expressions
 
 _UNSET = object()
+_OLD, _OLD_LISTED = "oldSelf", "oldSelf__listed"
+# Errors for messages only: fields inside JSON, and comparisons of an integer with a double.
+_VALID_FOR_PLAIN_DATA = ("RawExtension", "'(int, double)'", "'(double, int)'")
 TOO_LONG = "the rules of the schema (x-kubernetes-validations) take too long for so many values: split the object"
 
 
 @cache
 def _names() -> FieldNames:
     """Return the message types, which all kinds share."""
-    return FieldNames()
+    names = FieldNames()
+    names.add(timestamp_pb2.DESCRIPTOR)
+    names.add(duration_pb2.DESCRIPTOR)
+    return names
 
 
 @dataclass(frozen=True)
@@ -49,12 +61,14 @@ class _Rule:
         message: text for people.
         message_expression: calculates the text; None: `message` is it.
         field: path of the field that the violation names, below the value.
+        is_old_optional: `oldSelf` is an optional value, and the rule applies to new values too.
     """
 
     expression: Expression
     message: str
     message_expression: Expression | None
     field: str
+    is_old_optional: bool
 
 
 @dataclass(frozen=True)
@@ -62,10 +76,12 @@ class _Node:
     """A part of the schema that has rules, or contains such parts.
 
     Attributes:
+        schema: the part.
         rules: the rules of the value itself.
         fields: the parts below it, by JSON name; "": the elements of a list or the values of a map.
     """
 
+    schema: Schema
     rules: tuple[_Rule, ...]
     fields: Mapping[str, _Node]
 
@@ -89,7 +105,7 @@ class SchemaExpressions:
         rules = [
             rule
             for index, data in enumerate(schema.get(VALIDATIONS) or ())
-            if (rule := self._rule(descriptor, data, f"{path}.{VALIDATIONS}[{index}]")) is not None
+            if (rule := self._rule(descriptor, schema, data, f"{path}.{VALIDATIONS}[{index}]")) is not None
         ]
         fields: dict[str, _Node] = {}
         for name, inner in (schema.get("properties") or {}).items():
@@ -100,30 +116,66 @@ class SchemaExpressions:
             if isinstance(inner, Mapping) and has_expressions(inner):
                 # The type of the elements is known where the list is a field.
                 fields[""] = self._node(None, inner, f"{path}.{name}")
-        return _Node(tuple(rules), fields)
+        return _Node(schema, tuple(rules), fields)
 
-    def _rule(self, descriptor: Any, data: Mapping[str, Any], path: str) -> _Rule | None:
-        kind = descriptor if descriptor is not None else DYNAMIC
-        environment = Environment(_names(), {"self": kind, "oldSelf": kind})
-        text = str(data.get("rule") or "")
+    def _rule(self, descriptor: Any, schema: Schema, data: Mapping[str, Any], path: str) -> _Rule | None:
+        text, explanation = str(data.get("rule") or ""), str(data.get("messageExpression") or "")
+        is_old_optional = data.get("optionalOldSelf") is True
+        environment = _environment(is_old_optional)
         try:
             expression = environment.compile(text, returns=BOOL)
-            explanation = data.get("messageExpression")
-            shown = environment.compile(str(explanation), returns=STRING) if explanation else None
+            shown = environment.compile(explanation, returns=STRING) if explanation else None
+            if descriptor is not None and not is_old_optional and rule_values.has_types_of_message(schema):
+                for each in filter(None, (text, explanation)):
+                    _check_types(descriptor, each)
         except ExpressionError as error:
             self.violations.append(FieldViolation(f"{path}.rule", str(error)))
             return None
         message = str(data.get("message") or f"failed rule: {text}")
-        return _Rule(expression, message, shown, str(data.get("fieldPath") or ""))
+        return _Rule(expression, message, shown, str(data.get("fieldPath") or ""), is_old_optional)
 
     def check(self, new: Message, old: Message | None) -> list[FieldViolation]:
         """Return the violations of an object, which may replace another one."""
         found: list[FieldViolation] = []
+        before = self._value(old) if old is not None else _UNSET
         try:
-            found.extend(_check(self._root, new, old if old is not None else _UNSET, (), Budget()))
+            found.extend(_check(self._root, self._value(new), before, (), Budget()))
         except BudgetExceeded:
             found.append(FieldViolation("", TOO_LONG))
         return found
+
+    def _value(self, obj: Any) -> Any:
+        content = type(obj)()
+        content.CopyFrom(obj)
+        content.ClearField("metadata")
+        data = codec.encode(content)
+        with suppress(kinds.UnknownKindError):
+            kind = kinds.of(obj)
+            data |= {"apiVersion": kind.api_version, "kind": kind.kind}
+        # Rules see no other metadata, as in Kubernetes.
+        names = {"name": obj.metadata.name, "generateName": obj.metadata.generate_name}
+        data["metadata"] = {name: value for name, value in names.items() if value}
+        return rule_values.converted(data, self._root.schema)
+
+
+def _check_types(descriptor: Any, text: str) -> None:
+    """Raise ExpressionError for misspelt fields and wrong types, which plain data would show only when it is used."""
+    try:
+        Environment(_names(), {"self": descriptor, _OLD: descriptor}).check_types(text)
+    except ExpressionError as error:
+        if not any(sign in str(error) for sign in _VALID_FOR_PLAIN_DATA):
+            raise
+
+
+@cache
+def _environment(is_old_optional: bool) -> Environment:
+    plain = Environment(_names(), {"self": DYNAMIC, _OLD: DYNAMIC})
+    if not is_old_optional:
+        return plain
+    # The engine takes no optional values from Python, so the old value comes in a list of none or one.
+    listed = Environment(_names(), {"self": DYNAMIC, _OLD_LISTED: DYNAMIC})
+    optional = f"size({_OLD_LISTED}) > 0 ? optional.of({_OLD_LISTED}[0]) : optional.none()"
+    return listed.define(_OLD, listed.compile(optional))
 
 
 def _type_of(descriptor: Any, name: str) -> Any:
@@ -135,23 +187,45 @@ def _type_of(descriptor: Any, name: str) -> Any:
 
 
 def _check(node: _Node, new: Any, old: Any, path: codec.Path, budget: Budget) -> Iterator[FieldViolation]:
+    if new is None:
+        return
+    has_old = old is not _UNSET and old is not None
+    # The rules of a value share its form for the engine.
+    alone = Values(_names(), {"self": new})
+    both = Values(_names(), {"self": new, _OLD: old}) if has_old else None
     for rule in node.rules:
-        if "oldSelf" not in rule.expression.variables:
-            yield from _evaluate(rule, {"self": _value(new)}, path, budget)
-        elif old is not _UNSET:
-            yield from _evaluate(rule, {"self": _value(new), "oldSelf": _value(old)}, path, budget)
+        if rule.is_old_optional:
+            listed = Values(_names(), {"self": new, _OLD_LISTED: [old] if has_old else []})
+            yield from _evaluate(rule, listed, path, budget)
+        elif _OLD not in rule.expression.variables:
+            yield from _evaluate(rule, alone, path, budget)
+        elif both is not None:
+            yield from _evaluate(rule, both, path, budget)
     for name, inner in node.fields.items():
-        if name:
-            value = _field(new, name)
-            if value is not _UNSET:
-                yield from _check(inner, value, _field(old, name), (*path, name), budget)
-        else:
-            elements = new.items() if isinstance(new, Mapping) else enumerate(new)
-            for key, value in elements:
-                yield from _check(inner, value, _UNSET, (*path, key), budget)
+        for step, value, before in _below(node.schema, name, new, old):
+            yield from _check(inner, value, before, (*path, step), budget)
 
 
-def _evaluate(rule: _Rule, values: dict[str, Any], path: codec.Path, budget: Budget) -> Iterator[FieldViolation]:
+def _below(schema: Schema, name: str, new: Any, old: Any) -> Iterator[tuple[str | int, Any, Any]]:
+    """Yield a field of a value, or all its elements for the empty name: the step of the path, new and old value."""
+    if isinstance(new, dict):
+        known = old if isinstance(old, dict) else {}
+        for step, key in [(name, identifier(name) or name)] if name else zip(new, new, strict=True):
+            if key in new:
+                yield step, new[key], known.get(key, _UNSET)
+    elif isinstance(new, list) and not name:
+        keys = schema.get(MAP_KEYS) if schema.get(LIST_TYPE) == "map" and isinstance(old, list) else None
+        known = {_identity(item, keys): item for item in old} if keys else {}
+        for index, item in enumerate(new):
+            yield index, item, known.get(_identity(item, keys), _UNSET) if keys else _UNSET
+
+
+def _identity(item: Any, keys: list[str]) -> str:
+    values = [item.get(identifier(key) or key) for key in keys] if isinstance(item, dict) else None
+    return json.dumps(values, default=str)
+
+
+def _evaluate(rule: _Rule, values: Values, path: codec.Path, budget: Budget) -> Iterator[FieldViolation]:
     where = codec.show_path(path) + rule.field
     try:
         if rule.expression.evaluate(values, budget=budget) is True:
@@ -167,22 +241,3 @@ def _evaluate(rule: _Rule, values: dict[str, Any], path: codec.Path, budget: Bud
         with suppress(EvaluationError):
             text = str(rule.message_expression.evaluate(values, budget=budget)) or text
     yield FieldViolation(where, text)
-
-
-def _value(value: Any) -> Any:
-    return _names().convert(value) if isinstance(value, Message) else value
-
-
-def _field(holder: Any, name: str) -> Any:
-    """Return the value of a field: a message, a scalar, or plain data; `_UNSET` if there is none."""
-    if isinstance(holder, Mapping):
-        return holder.get(name, _UNSET)
-    if not isinstance(holder, Message):
-        return _UNSET
-    found = codec.field_named(holder.DESCRIPTOR, name)
-    if found is None:
-        return _UNSET
-    field = found[1]
-    if _type_of(holder.DESCRIPTOR, name) is not None:
-        return getattr(holder, field.name) if holder.HasField(field.name) else _UNSET
-    return codec.encode(holder).get(name, _UNSET)

@@ -21,6 +21,7 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto
 from google.protobuf.message import DecodeError
 
 from steersman.errors import FieldViolation
+from steersman.messages import exact_values
 from steersman.meta.v1 import annotations_pb2
 from steersman.rules.custom_resources import service_names
 from steersman.rules.custom_resources.schema import LIST_TYPE, MAP_KEYS, MAP_TYPE, PRESERVE, Form, Schema, form
@@ -100,6 +101,8 @@ def number_problems(version: Any, path: str) -> Iterator[FieldViolation]:
         numbers = [field.number for field in message.field]
         if message.reserved_range or len(set(numbers)) < len(numbers):
             yield FieldViolation(path, f"{message.name}: numbers must differ, and none can be reserved")
+        if any(exact_values.NUMBER <= number < _NUMBER_END for number in numbers):
+            yield FieldViolation(path, f"{message.name}: numbers must be less than {exact_values.NUMBER}")
         if any(not 0 < number < _NUMBER_END or number in _UNUSABLE for number in numbers):
             yield FieldViolation(path, f"{message.name}: a number is not possible in protobuf")
         waiting += message.nested_type
@@ -161,7 +164,7 @@ class _Message:
         for name, inner in (schema.get("properties") or {}).items():
             if not (self._at_root and name in ("apiVersion", "kind", "metadata")):
                 self._add(name, inner, is_required=name in required)
-        if schema.get(PRESERVE):
+        if schema.get(PRESERVE) or schema.get("additionalProperties") is True:
             others = self._field("otherFields*", _Type("map", *_VALUES[Form.JSON]))
             self._add_entry(others, _VALUES[Form.JSON], None)
             _semantics(others).other_fields = True

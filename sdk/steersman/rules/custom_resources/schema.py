@@ -6,6 +6,7 @@ A schema is plain data, as its JSON has it.
 from __future__ import annotations
 
 import difflib
+import json
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from itertools import islice
@@ -17,7 +18,7 @@ Schema = Mapping[str, Any]
 
 # Protobuf decodes at most 100 nested messages, and lists, events and requests add some.
 DEPTH_MAX = 50
-FIELDS_MAX = 8000
+FIELDS_MAX = 30_000
 PATTERN_CHARACTERS_MAX = 2000
 VIOLATIONS_MAX = 50
 NAME_CHARACTERS_MAX = 250
@@ -85,6 +86,30 @@ _SCALARS = {
 }
 
 
+def parse(raw: bytes) -> Any:
+    """Return the schema in a JSON text. A keyword that is `null` is absent, as in Kubernetes.
+
+    Raises:
+        ValueError: the text is not JSON.
+        RecursionError: it is nested too deeply.
+    """
+    return _without_null_keywords(json.loads(raw or b"null"))
+
+
+def _without_null_keywords(schema: Any) -> Any:
+    if not isinstance(schema, dict):
+        return schema
+    made = {keyword: value for keyword, value in schema.items() if value is not None}
+    for keyword, value in made.items():
+        if keyword == "properties" and isinstance(value, dict):
+            made[keyword] = {name: _without_null_keywords(inner) for name, inner in value.items()}
+        elif keyword in _JUNCTORS and isinstance(value, list):
+            made[keyword] = [_without_null_keywords(inner) for inner in value]
+        elif keyword in ("items", "additionalProperties", "not"):
+            made[keyword] = _without_null_keywords(value)
+    return made
+
+
 def form(schema: Schema) -> Form:
     """Return the form of the values of a schema. What protobuf has no type for is JSON."""
     if schema.get(INT_OR_STRING):
@@ -102,6 +127,12 @@ def form(schema: Schema) -> Form:
     if isinstance(schema.get("additionalProperties"), Mapping):
         return Form.MAP
     return Form.JSON if schema.get(PRESERVE) or schema.get("additionalProperties") else Form.MESSAGE
+
+
+def schema_of_entry(schema: Schema, name: str) -> Schema | None:
+    """Return the schema of a property or of a map's value; None if the schema has none for the name."""
+    found = (schema.get("properties") or {}).get(name, schema.get("additionalProperties"))
+    return found if isinstance(found, Mapping) else None
 
 
 def has_expressions(schema: Schema) -> bool:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import lru_cache
 from itertools import islice
 from typing import Any
 
@@ -12,6 +13,7 @@ import jsonschema_rs
 from steersman.errors import FieldViolation
 from steersman.manifests import codec
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
+from steersman.patterns import compile_pattern
 from steersman.rules.custom_resources.patterns import scope_flags
 from steersman.rules.custom_resources.schema import EMBEDDED, INT_OR_STRING, LIST_TYPE, MAP_KEYS, PRESERVE, Schema
 
@@ -20,6 +22,9 @@ ERROR_CHECKS_MAX = 20_000
 TEXT_CHARACTERS_MAX = 300
 # Memory of a compiled pattern. Its engine takes linear time, and has no look-around or back-references.
 PATTERN_BYTES_MAX = 1_000_000
+_PATTERN_OPTIONS = jsonschema_rs.RegexOptions(size_limit=PATTERN_BYTES_MAX)
+# The engine lacks parts of Go's syntax, such as `\pL` and `[[:alpha:]]`. Such a pattern is a format that RE2 checks.
+_GO_PATTERN = "pattern:"
 _PARTS = ("items", "additionalProperties", "not")
 _SEVERAL = ("allOf", "anyOf", "oneOf")
 _SAME = frozenset(
@@ -50,7 +55,8 @@ class SchemaValidator:
             return jsonschema_rs.Draft4Validator(
                 schema,
                 validate_formats=True,
-                pattern_options=jsonschema_rs.RegexOptions(size_limit=PATTERN_BYTES_MAX),
+                formats={name: _matcher(name) for name in set(_go_patterns(schema))},
+                pattern_options=_PATTERN_OPTIONS,
             )
         except ValueError as error:
             raise ValueError(str(error).partition("\n")[0][:TEXT_CHARACTERS_MAX]) from None
@@ -104,7 +110,7 @@ def _violation(error: Any) -> FieldViolation:
     path = tuple(error.instance_path)
     if list(error.schema_path)[-1:] == ["required"]:
         return FieldViolation(codec.show_path((*path, error.kind.property)), "required")
-    text = str(error.message)
+    text = str(error.message).replace(f'is not a "{_GO_PATTERN}', 'does not match "')
     return FieldViolation(codec.show_path(path), text if len(text) <= TEXT_CHARACTERS_MAX else text[:297] + "...")
 
 
@@ -115,15 +121,25 @@ def json_schema(schema: Schema, *, is_reduced: bool = False) -> dict[str, Any]:
         schema: the schema.
         is_reduced: leave out the alternatives for values that can be large.
     """
-    made: dict[str, Any] = {name: value for name, value in schema.items() if name in _SAME and value != ""}
+    made: dict[str, Any] = {name: value for name, value in schema.items() if name in _SAME and value not in ("", [])}
+    # JSON Schema forbids repetitions and flags without a limit, which mean nothing to Kubernetes.
+    for name in made.keys() & {"enum", "required"}:
+        made[name] = list({json.dumps(each, sort_keys=True): each for each in made[name]}.values())
+    for limit, flag in (("minimum", "exclusiveMinimum"), ("maximum", "exclusiveMaximum")):
+        if limit not in made:
+            made.pop(flag, None)
     if "pattern" in made:
-        made["pattern"] = scope_flags(made["pattern"])
+        pattern = made.pop("pattern")
+        if _is_known_to_engine(scope_flags(pattern)):
+            made["pattern"] = scope_flags(pattern)
+        else:
+            made["allOf"] = [{"format": _GO_PATTERN + pattern}]
     if schema.get("format") in _FORMATS:
         made["format"] = schema["format"]
     if schema.get("nullable") and "type" in made:
         made["type"] = [made["type"], "null"]
     if schema.get(INT_OR_STRING) and "type" not in made:
-        made["type"] = ["integer", "string"]
+        made["type"] = ["integer", "string", *(["null"] if schema.get("nullable") else [])]
     if "properties" in schema:
         made["properties"] = {
             name: json_schema(inner, is_reduced=is_reduced) for name, inner in schema["properties"].items()
@@ -134,8 +150,37 @@ def json_schema(schema: Schema, *, is_reduced: bool = False) -> dict[str, Any]:
             made[name] = json_schema(schema[name], is_reduced=is_reduced and name != "not")
     for name in _SEVERAL if not (is_reduced and _has_lists(schema)) else ("allOf",):
         if schema.get(name):
-            made[name] = [json_schema(inner, is_reduced=is_reduced) for inner in schema[name]]
+            made[name] = [*made.get(name, ()), *(json_schema(inner, is_reduced=is_reduced) for inner in schema[name])]
     return made
+
+
+@lru_cache(maxsize=1024)
+def _is_known_to_engine(pattern: str) -> bool:
+    try:
+        jsonschema_rs.Draft4Validator({"pattern": pattern}, pattern_options=_PATTERN_OPTIONS)
+    except ValueError:
+        return False
+    return True
+
+
+def _go_patterns(schema: Any) -> Iterator[str]:
+    """Yield the formats in a JSON Schema that stand for patterns."""
+    if isinstance(schema, dict):
+        found = schema.get("format")
+        if isinstance(found, str) and found.startswith(_GO_PATTERN):
+            yield found
+    if isinstance(schema, (dict, list)):
+        for inner in schema.values() if isinstance(schema, dict) else schema:
+            yield from _go_patterns(inner)
+
+
+def _matcher(name: str) -> Callable[[str], bool]:
+    pattern = name.removeprefix(_GO_PATTERN)
+    try:
+        compiled = compile_pattern(pattern)
+    except ValueError as error:
+        raise ValueError(f"{pattern[:100]!r} is not a regex: {error}") from None
+    return lambda text: compiled.search(text) is not None
 
 
 def schema_problems(schema: Schema, path: str) -> Iterator[FieldViolation]:
@@ -154,7 +199,7 @@ def schema_problems(schema: Schema, path: str) -> Iterator[FieldViolation]:
 
 
 def _defaults(schema: Schema, path: str) -> Iterator[FieldViolation]:
-    if "default" in schema and not SchemaValidator(schema).is_valid(schema["default"]):
+    if schema.get("default") is not None and not SchemaValidator(schema).is_valid(schema["default"]):
         yield FieldViolation(f"{path}.default", f"does not match its schema: {codec.describe(schema['default'])}")
     for name, inner in (schema.get("properties") or {}).items():
         yield from _defaults(inner, f"{path}.properties[{name}]")
