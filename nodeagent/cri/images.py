@@ -8,6 +8,7 @@ import binascii
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 
 import cri
 from steersman.core.v1.secret_pb2 import Secret
@@ -61,7 +62,8 @@ def pull_policy(image: str, given: str) -> str:
 
 def credentials(image: str, secrets: Iterable[Secret]) -> list[cri.AuthConfig]:
     """Return the credentials of pull secrets that match an image's registry, most specific first."""
-    reference = image if _has_registry(image) else f"{DEFAULT_REGISTRY}/{image}"
+    reference = image.removeprefix("index.") if image.startswith(f"index.{DEFAULT_REGISTRY}/") else image
+    reference = reference if _has_registry(image) else f"{DEFAULT_REGISTRY}/{image}"
     found: list[tuple[int, cri.AuthConfig]] = []
     for secret in secrets:
         for key in (".dockerconfigjson", ".dockercfg"):
@@ -75,9 +77,20 @@ def credentials(image: str, secrets: Iterable[Secret]) -> list[cri.AuthConfig]:
             for registry, entry in entries.items():
                 prefix = registry.removeprefix("https://").removeprefix("http://").rstrip("/")
                 prefix = prefix.removesuffix("/v1").removesuffix("/v2").replace("index.docker.io", DEFAULT_REGISTRY)
-                if reference == prefix or reference.startswith(f"{prefix}/"):
+                if _is_for(prefix, reference):
                     found.append((len(prefix), _auth(entry)))
     return [auth for _, auth in sorted(found, key=lambda each: -each[0])]
+
+
+def _is_for(prefix: str, reference: str) -> bool:
+    """Return whether credentials for a registry and path apply to an image. A * matches within one label."""
+    (pattern, _, path), (host, _, repository) = prefix.partition("/"), reference.partition("/")
+    (pattern, _, wanted_port), (host, _, port) = pattern.partition(":"), host.partition(":")
+    wanted, labels = pattern.split("."), host.split(".")
+    is_host = wanted_port == port and len(wanted) == len(labels) and all(map(fnmatchcase, labels, wanted))
+    # Brackets in a pattern would not match the brackets of an IPv6 address.
+    is_host = is_host or prefix.partition("/")[0] == reference.partition("/")[0]
+    return is_host and (not path or repository == path or repository.startswith((f"{path}/", f"{path}:", f"{path}@")))
 
 
 def _has_registry(image: str) -> bool:

@@ -31,7 +31,7 @@ from nodeagent.pod.config.downward_api import NodeFacts
 from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.sandbox_config import SandboxInputs
 from nodeagent.pod.config.volume_files import VolumeSources
-from nodeagent.pod.plan import StopContainer
+from nodeagent.pod.plan import StopContainer, grace_of
 from nodeagent.pod.resources import CgroupLimits
 from nodeagent.pod.state import PodRuntime, SandboxRecord
 from nodeagent.volumes.image_volumes import ImageVolumes
@@ -332,7 +332,7 @@ class Executor:
             return
         message = f"PostStartHook failed: {answer.message}"
         self._event(pod, "Warning", "FailedPostStartHook", message, container)
-        await self._runtime.stop_container(container_id, 0)
+        await self._runtime.stop_container(container_id, grace_of(pod))
         raise ContainerStartError("PostStartHookError", message)
 
     def _target(self, pod: Pod, container: Container, container_id: str, sandbox: SandboxRecord | None) -> ProbeTarget:

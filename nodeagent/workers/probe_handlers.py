@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
-from collections.abc import Awaitable, Iterable, Sequence
+from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
-from urllib.parse import urljoin, urlsplit
+from urllib.parse import quote, urljoin, urlsplit
 
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.probe_pb2 import HTTPGetAction, HTTPHeader, LifecycleHandler, ProbeHandler, TCPSocketAction
@@ -15,6 +15,7 @@ from steersman.meta.v1.values_pb2 import IntOrString
 
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError
+from nodeagent.pod.config.env import expand_probe_command
 
 OUTPUT_CHARACTERS_MAX = 1024
 HEAD_BYTES_MAX = 64 * 1024
@@ -22,6 +23,9 @@ HEADERS_MAX = 100
 REDIRECTS = frozenset({301, 302, 303, 307, 308})
 REDIRECTS_MAX = 10
 USER_AGENT = "kube-probe/1.34"
+HOOK_USER_AGENT = "kube-lifecycle/1.34"
+# Characters of a path that are sent as they are.
+_UNESCAPED = "/%!$&'()*+,;=:@[]"
 
 
 @dataclass(frozen=True)
@@ -31,10 +35,12 @@ class ProbeResult:
     Attributes:
         ok: True for success.
         message: output or error, for people.
+        is_conclusive: False if the runtime could not be asked, so that the result says nothing about the container.
     """
 
     ok: bool
     message: str = ""
+    is_conclusive: bool = True
 
 
 @dataclass(frozen=True)
@@ -72,6 +78,9 @@ class ProbeHandlers:
         if handler.HasField("grpc"):
             service = handler.grpc.service
             return await self._within(timeout_s, _grpc(target.pod_ip, handler.grpc.port, service, timeout_s))
+        if handler.HasField("exec"):
+            command = expand_probe_command(handler.exec.command, target.container)
+            return await self._within(timeout_s, self._exec(target.container_id, command, timeout_s))
         return await self._within(timeout_s, self._common(handler, target, timeout_s))
 
     async def hook(self, handler: LifecycleHandler, target: ProbeTarget, timeout_s: float) -> ProbeResult:
@@ -99,7 +108,8 @@ class ProbeHandlers:
         if handler.HasField("exec"):
             return await self._exec(target.container_id, handler.exec.command, timeout_s)
         if handler.HasField("http_get"):
-            return await _http(handler.http_get, target)
+            is_hook = isinstance(handler, LifecycleHandler)
+            return await _http(handler.http_get, target, is_hook=is_hook)
         if handler.HasField("tcp_socket"):
             return await _tcp(handler.tcp_socket, target)
         return ProbeResult(False, "the handler says nothing to do")
@@ -108,7 +118,7 @@ class ProbeHandlers:
         try:
             result = await self._runtime.run_command(container_id, command, timeout_s)
         except RuntimeFailedError as error:
-            return ProbeResult(False, error.message)
+            return ProbeResult(False, error.message, is_conclusive=error.code != "UNAVAILABLE")
         output = result.output.decode(errors="replace").strip()[:OUTPUT_CHARACTERS_MAX]
         if result.exit_code == 0:
             return ProbeResult(True, output)
@@ -121,14 +131,17 @@ async def _tcp(action: TCPSocketAction, target: ProbeTarget) -> ProbeResult:
     return ProbeResult(True)
 
 
-async def _http(action: HTTPGetAction, target: ProbeTarget) -> ProbeResult:
-    """Send a GET request over HTTP/1.1; 200-399 is success. Redirects within the same host are followed."""
+async def _http(action: HTTPGetAction, target: ProbeTarget, *, is_hook: bool) -> ProbeResult:
+    """Send a GET request over HTTP/1.1. Redirects within the same host are followed.
+
+    A probe succeeds with the status 200-399; a hook with any status, as in Kubernetes.
+    """
     host = action.host or target.pod_ip
     place = f"[{host}]" if ":" in host else host
     path = action.path if action.path.startswith("/") else f"/{action.path}"
     url = f"{(action.scheme or 'HTTP').lower()}://{place}:{_port(action.port, target.container)}{path}"
     for _ in range(REDIRECTS_MAX + 1):
-        status, location = await _get(url, action.http_headers)
+        status, location = await _get(url, action.http_headers, HOOK_USER_AGENT if is_hook else USER_AGENT)
         if status is None:
             return ProbeResult(False, "the answer is not HTTP")
         following = urljoin(url, location)
@@ -137,12 +150,12 @@ async def _http(action: HTTPGetAction, target: ProbeTarget) -> ProbeResult:
         url = following
     else:
         return ProbeResult(False, f"more than {REDIRECTS_MAX} redirects")
-    if 200 <= status < 400:
+    if is_hook or 200 <= status < 400:
         return ProbeResult(True, f"HTTP {status}")
     return ProbeResult(False, f"HTTP probe failed with statuscode: {status}")
 
 
-async def _get(url: str, given: Iterable[HTTPHeader]) -> tuple[int | None, str]:
+async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> tuple[int | None, str]:
     """Return the status of a response (None: it is not HTTP), and where it redirects to ("" if it does not)."""
     parts = urlsplit(url)
     context: ssl.SSLContext | None = None
@@ -151,11 +164,14 @@ async def _get(url: str, given: Iterable[HTTPHeader]) -> tuple[int | None, str]:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
-    headers = {"Host": parts.netloc, "User-Agent": USER_AGENT, "Accept": "*/*", "Connection": "close"}
-    for header in given:
-        headers[header.name.title()] = header.value
-    path = f"{parts.path or '/'}{'?' if parts.query else ''}{parts.query}"
-    lines = [f"GET {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
+    defaults = {"Host": parts.netloc, "User-Agent": user_agent, "Accept": "*/*", "Connection": "close"}
+    # A name may stand twice. An empty value removes a default, except for the host.
+    own = [(each.name.title(), each.value) for each in given if each.value or each.name.title() != "Host"]
+    headers = [(name, value) for name, value in defaults.items() if name not in dict(own)]
+    headers += [(name, value) for name, value in own if value or name not in defaults]
+    headers.sort(key=lambda header: header[0] != "Host")
+    path = quote(parts.path or "/", _UNESCAPED) + (f"?{quote(parts.query, _UNESCAPED + '?')}" if parts.query else "")
+    lines = [f"GET {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers)]
     port = parts.port if parts.port is not None else 443 if context is not None else 80
     reader, writer = await asyncio.open_connection(parts.hostname, port, ssl=context, limit=HEAD_BYTES_MAX)
     try:

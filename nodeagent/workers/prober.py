@@ -116,6 +116,9 @@ class Prober:
                     f"{purpose.value} probe failed: {answer.message}",
                     field_path=f"spec.containers{{{container.name}}}",
                 )
+            if not answer.is_conclusive:
+                # An outage of the runtime must not restart containers, or take them out of their Services.
+                continue
             tally = tally.after(answer.ok, cadence)
             failed = not tally.verdict and tally.run >= cadence.failure_threshold and not answer.ok
             if purpose is ProbeKind.READINESS or tally.verdict or failed:

@@ -420,6 +420,9 @@ def test_credentials_of_a_registry() -> None:
     found = credentials("r.example:5000/deep/image:1", [secret, broken])
     assert [(each.username, each.password) for each in found] == [("d", ""), ("u", "p")]
     assert credentials("elsewhere.example/image", [secret]) == []
+    wild = Secret(data={".dockercfg": json.dumps({"*.r.example": {"username": "w"}}).encode()})
+    hosts = ("eu.r.example", "r.example", "a.eu.r.example", "eu.r.example:5000", "eu.r.example.org")
+    assert [len(credentials(f"{host}/image", [wild])) for host in hosts] == [1, 0, 0, 0, 0]
 
 
 # Disk space.

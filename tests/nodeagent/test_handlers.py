@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from types import SimpleNamespace
 
 import pytest
-from steersman.core.v1 import Container, GRPCAction, HTTPGetAction, ProbeHandler, TCPSocketAction
+from steersman.clock import RealClock
+from steersman.core.v1 import Container, GRPCAction, HTTPGetAction, Pod, ProbeHandler, TCPSocketAction
 from steersman.meta.v1 import IntOrString
 from steersman.server.grpc_server import GrpcServer
 
@@ -17,6 +19,7 @@ from nodeagent.cri.runtime import RuntimeService
 from nodeagent.cri.termination import TerminationMessages
 from nodeagent.metrics import Metrics
 from nodeagent.workers.probe_handlers import ProbeHandlers, ProbeResult, ProbeTarget
+from nodeagent.workers.prober import Prober, ProbeReport
 
 CONTAINER = Container(name="a")
 
@@ -114,3 +117,13 @@ async def test_exec_probes_fail_during_a_runtime_outage(handlers: ProbeHandlers)
     handler = ProbeHandler()
     handler.exec.command.append("true")
     assert not (await probe(handlers, handler)).ok
+
+
+async def test_a_runtime_outage_restarts_no_container(handlers: ProbeHandlers) -> None:
+    container = Container(name="a", liveness_probe={"handler": {"exec": {"command": ["true"]}}, "failure_threshold": 1})
+    clock, is_reported = RealClock(), asyncio.Event()
+    prober = Prober(handlers, SimpleNamespace(event=lambda *_, **__: is_reported.set()), clock, lambda: None)
+    prober.begin(ProbeReport(Pod(), ProbeTarget(container, "id", "127.0.0.1"), clock.now()))
+    await is_reported.wait()
+    assert prober.health["id"].failed is None
+    prober.close()

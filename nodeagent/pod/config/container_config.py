@@ -14,7 +14,7 @@ from steersman.core.v1.security_pb2 import SecurityContext
 from nodeagent.pod import resize, resources
 from nodeagent.pod.config import cri_labels, env
 from nodeagent.pod.config.errors import PodConfigError
-from nodeagent.pod.config.sandbox_config import app_armor, namespaces, seccomp, selinux
+from nodeagent.pod.config.sandbox_config import app_armor, linux_resources, namespaces, seccomp, selinux
 from nodeagent.pod.plan import grace_of
 
 TERMINATION_MESSAGE_PATH = "/dev/termination-log"
@@ -117,16 +117,12 @@ def allotted(
     pod: Pod, container: Container, memory_bytes: int, *, has_cgroup_v2: bool = False
 ) -> cri.LinuxContainerResources:
     """Return the CRI resources of a container on a node with `memory_bytes` of memory."""
-    limits = resources.container_limits(container)
-    return cri.LinuxContainerResources(
-        cpu_shares=limits.cpu_shares,
-        cpu_period=resources.CPU_PERIOD_US,
-        cpu_quota=limits.cpu_quota_us,
-        memory_limit_in_bytes=limits.memory_bytes,
-        oom_score_adj=resources.oom_score_adj(pod, container, memory_bytes),
+    found = linux_resources(resources.container_limits(container, pod))
+    found.oom_score_adj = resources.oom_score_adj(pod, container, memory_bytes)
+    if has_cgroup_v2:
         # An OOM kill takes all processes of the container, so that none runs on without its workers.
-        unified={"memory.oom.group": "1"} if has_cgroup_v2 else {},
-    )
+        found.unified["memory.oom.group"] = "1"
+    return found
 
 
 def _secure(config: cri.ContainerConfig, pod: Pod, context: SecurityContext, place: ContainerInputs) -> None:

@@ -34,7 +34,7 @@ def parse(text: str) -> ResolverConfig:
             case ["nameserver", address, *_]:
                 servers.append(address)
             case ["search", *domains]:
-                searches = [domain for domain in domains if domain != "."]
+                searches = [domain.removesuffix(".") for domain in domains if domain != "."]
             case ["options", *given]:
                 options += given
     return ResolverConfig(servers, searches, options)

@@ -51,6 +51,15 @@ def expand(text: str, values: Mapping[str, str]) -> str:
     return _REFERENCE.sub(replace, text)
 
 
+def expand_probe_command(command: Iterable[str], container: Container) -> list[str]:
+    """Expand $(NAME) in the command of a probe, as the kubelet does: only with the values written in `env`.
+
+    So a variable with `valueFrom` is empty, and no secret becomes a part of a command line or of an event.
+    """
+    values = {each.name: each.value for each in container.env}
+    return [expand(each, values) for each in command]
+
+
 def expand_path(text: str, values: Mapping[str, str]) -> str:
     """Expand $(NAME) in the path of a folder.
 

@@ -10,6 +10,7 @@ import cri
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.security_pb2 import AppArmorProfile, SeccompProfile, SELinuxOptions
 
+from nodeagent.pod import resources
 from nodeagent.pod.config import cri_labels
 from nodeagent.pod.config.dns import ResolverConfig
 
@@ -81,7 +82,11 @@ def build_sandbox_config(pod: Pod, attempt: int, place: SandboxInputs) -> cri.Po
             if port.host_port
         )
     config.linux.cgroup_parent = place.cgroup_parent
-    config.linux.sysctls.update({each.name: each.value for each in pod.spec.security_context.sysctls})
+    config.linux.sysctls.update({_dotted(each.name): each.value for each in pod.spec.security_context.sysctls})
+    own, overhead = resources.sandbox_limits(pod)
+    config.linux.resources.CopyFrom(linux_resources(own))
+    if overhead is not None:
+        config.linux.overhead.CopyFrom(linux_resources(overhead))
     security = config.linux.security_context
     security.namespace_options.CopyFrom(namespaces(pod))
     context = pod.spec.security_context
@@ -92,14 +97,35 @@ def build_sandbox_config(pod: Pod, attempt: int, place: SandboxInputs) -> cri.Po
     security.supplemental_groups.extend(context.supplemental_groups)
     if context.HasField("fs_group"):
         security.supplemental_groups.append(context.fs_group)
+    if context.supplemental_groups_policy == "Strict":
+        security.supplemental_groups_policy = cri.Strict
     security.privileged = any(
         each.security_context.privileged for each in (*pod.spec.init_containers, *pod.spec.containers)
     )
-    profile = context.seccomp_profile if context.HasField("seccomp_profile") else None
-    security.seccomp.CopyFrom(seccomp(profile, place.seccomp_profiles))
+    # A profile of the node is made for the pod's programs, and may forbid calls that the sandbox's process needs.
+    is_confined = context.seccomp_profile.type not in ("", "Unconfined")
+    security.seccomp.profile_type = (
+        cri.SecurityProfile.RuntimeDefault if is_confined else cri.SecurityProfile.Unconfined
+    )
+    security.seccomp.SetInParent()
     if context.HasField("se_linux_options"):
         security.selinux_options.CopyFrom(selinux(context.se_linux_options))
     return config
+
+
+def linux_resources(limits: resources.CgroupLimits) -> cri.LinuxContainerResources:
+    """Return limits for the CRI."""
+    return cri.LinuxContainerResources(
+        cpu_shares=limits.cpu_shares,
+        cpu_period=resources.CPU_PERIOD_US,
+        cpu_quota=limits.cpu_quota_us,
+        memory_limit_in_bytes=limits.memory_bytes,
+    )
+
+
+def _dotted(sysctl: str) -> str:
+    """Return the name of a sysctl as runtimes know it: net/ipv4/conf/eth0.1/x is net.ipv4.conf.eth0/1.x."""
+    return sysctl.translate(str.maketrans("./", "/.")) if "/" in sysctl.partition(".")[0] else sysctl
 
 
 def _labels(pod: Pod) -> Mapping[str, str]:
