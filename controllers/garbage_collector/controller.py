@@ -167,14 +167,32 @@ class GarbageCollector:
     async def _finish_foreground(self, item: ObjectRef, obj: Any) -> Result | None:
         uid = obj.metadata.uid
         held = False
+        waiting = self._waiting_for(item, obj)
         for dependent in self._dependents(uid):
             found = self._informers[dependent.service].get(dependent.key)
-            if found is not None:
+            # In a circle of owners, each would wait for the next for ever.
+            if found is not None and found.metadata.uid not in waiting:
                 held = held or planning.blocks(found, uid)
-                self.controller.enqueue(dependent)
+                if not planning.waits_for_dependents(found):
+                    self.controller.enqueue(dependent)
         if not held:
             await self._drop_finalizer(item, obj, FOREGROUND)
         return None
+
+    def _waiting_for(self, item: ObjectRef, obj: Any) -> set[str]:
+        """Return the uids of the owners whose deletion waits for an object, directly or through other owners."""
+        found: set[str] = set()
+        pending = [obj]
+        while pending:
+            for reference in pending.pop().metadata.owner_references:
+                place = self._owner_item(reference, item.key.namespace)
+                owner = self._informers[place.service].get(place.key) if place is not None else None
+                if owner is None or owner.metadata.uid != reference.uid or reference.uid in found:
+                    continue
+                if reference.block_owner_deletion and planning.waits_for_dependents(owner):
+                    found.add(reference.uid)
+                    pending.append(owner)
+        return found
 
     async def _orphan_dependents(self, owner: Any) -> None:
         for dependent in self._dependents(owner.metadata.uid):
