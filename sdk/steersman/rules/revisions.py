@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 # An int64; Python refuses to convert thousands of digits.
-_DIGITS_MAX = 18
+_DIGITS_MAX = 19
 REVISION = "deployment.kubernetes.io/revision"
 HISTORY = "deployment.kubernetes.io/revision-history"
 
