@@ -24,7 +24,7 @@ class EventStrategy(Strategy):
         "involvedObject.apiVersion": lambda event: str(event.involved_object.api_version),
         "reason": lambda event: str(event.reason),
         "reportingComponent": lambda event: str(event.reporting_component),
-        "source": lambda event: str(event.source.component),
+        "source": lambda event: str(event.source.component or event.reporting_component),
         "type": lambda event: str(event.type),
     }
 
