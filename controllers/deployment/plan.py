@@ -78,7 +78,8 @@ def bounds(deployment: Deployment) -> RolloutBounds:
     """Return the limits of a Deployment. Percentages are rounded up for maxSurge, and down for maxUnavailable."""
     replicas = deployment.spec.replicas
     if deployment.spec.strategy.type != "RollingUpdate":
-        return RolloutBounds(replicas, 0, replicas)
+        # Recreate stops all pods without these limits. The Deployment is Available only with all of them.
+        return RolloutBounds(replicas, 0, 0)
     rolling = deployment.spec.strategy.rolling_update
     surge = scaled_value(rolling.max_surge, replicas)
     unavailable = scaled_value(rolling.max_unavailable, replicas, round_up=False)

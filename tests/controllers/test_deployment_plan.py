@@ -252,3 +252,11 @@ def test_conditions_of_others_stay_in_the_status() -> None:
     wanted.status.conditions.add(type="ReplicaFailure", status="True")
     status, _ = planning.status(wanted, [], NOW)
     assert sorted(each.type for each in status.conditions) == ["Available", "Progressing", "example.org/Audited"]
+
+
+@pytest.mark.parametrize(("available", "status"), [(0, "False"), (1, "False"), (2, "True")])
+def test_a_recreated_deployment_is_available_only_with_all_pods(available: int, status: str) -> None:
+    wanted = deployment(2, "a:1")
+    wanted.spec.strategy = {"type": "Recreate"}
+    found, _ = planning.status(wanted, [replica_set(wanted, "a:1", 2, available)], NOW)
+    assert {each.type: each.status for each in found.conditions}["Available"] == status
