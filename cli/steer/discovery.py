@@ -7,9 +7,6 @@ from functools import partial
 import click
 from steersman import kinds
 
-# Without the cluster, the built-in kinds remain.
-TIMEOUT_S = 3.0
-
 
 def enable(ctx: click.Context) -> None:
     """Read the custom resources on demand while a command runs."""
@@ -27,9 +24,11 @@ def _discover(ctx: click.Context) -> None:
 
 
 async def _load(ctx: click.Context) -> None:
-    import asyncio
-    from contextlib import suppress
+    """Add the custom kinds. Without a cluster the built-in kinds remain.
 
+    Raises:
+        ApiError: the apiserver is slow or overloaded, so a kind may exist that would be reported as unknown.
+    """
     from steersman import errors
     from steersman.config import ConfigError
     from steersman.custom_resources import discovery
@@ -37,7 +36,13 @@ async def _load(ctx: click.Context) -> None:
 
     from steer.args import session
 
-    with suppress(errors.ApiError, ConfigError, TLSFileError, TimeoutError, OSError):
+    try:
         context = session.load_context(ctx, None)
-        async with asyncio.timeout(TIMEOUT_S), session.open_api(context, session.global_options_of(ctx)) as api:
+        async with session.open_api(context, session.global_options_of(ctx)) as api:
             await discovery.load(api)
+    except (errors.DeadlineExceeded, errors.Exhausted):
+        raise
+    except (errors.Unavailable, errors.Unauthenticated, errors.Forbidden, errors.ServerError) as error:
+        kinds.set_discovery_failure(error.message)
+    except (errors.ApiError, ConfigError, TLSFileError, OSError):
+        pass

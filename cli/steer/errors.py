@@ -167,6 +167,9 @@ def unknown_kind(name: str) -> str:
     from steer.suggestions import did_you_mean
 
     known = [word for kind in kinds.every() for word in (kind.plural, kind.singular, kind.qualified_plural)]
+    if kinds.discovery_failure():
+        failure = f"custom kinds cannot be read: {kinds.discovery_failure()}"
+        return f"{name!r} is not a built-in kind, and {failure}{did_you_mean(name, known)}"
     return f"unknown kind {name!r}{did_you_mean(name, known) or '; see steer api-resources'}"
 
 

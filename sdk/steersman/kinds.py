@@ -133,6 +133,7 @@ class _CustomKinds:
         # Also of replaced and removed kinds, since there may still be objects.
         self.by_message: dict[str, Kind] = {}
         self.discover: Callable[[], None] | None = None
+        self.failure = ""
 
     def complete(self) -> bool:
         """Run the discovery, if there is one that has not run; return whether it did."""
@@ -160,7 +161,17 @@ def remove(kind: Kind) -> None:
 
 def discover_with(discover: Callable[[], None] | None) -> None:
     """Set a function that adds the custom kinds. It is called once, when a name is unknown or all kinds are needed."""
-    _custom.discover = discover
+    _custom.discover, _custom.failure = discover, ""
+
+
+def set_discovery_failure(reason: str) -> None:
+    """Record that the custom kinds could not be read, until the next `discover_with`."""
+    _custom.failure = reason
+
+
+def discovery_failure() -> str:
+    """Return why the custom kinds could not be read; empty if they were, or if there is no cluster."""
+    return _custom.failure
 
 
 def every() -> Iterator[Kind]:

@@ -228,6 +228,8 @@ def decode_object(data: Any, *, on_unknown: Callable[[DataProblem], None] | None
             text = f"{data['kind']} is served as {', '.join(others)}, not as {data['apiVersion']}"
             raise DecodeError([DataProblem(("apiVersion",), text)]) from None
         text = f"unknown kind {data['kind']!r} in {data['apiVersion']}{_meant(data['kind'])}"
+        if kinds.discovery_failure():
+            text = f"{data['kind']!r} is not built in, and custom kinds cannot be read: {kinds.discovery_failure()}"
         raise UnknownObjectKindError([DataProblem(("kind",), text)]) from None
     return decode(kind.message, data, on_unknown=on_unknown)
 
