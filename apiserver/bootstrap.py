@@ -42,6 +42,7 @@ from apiserver.rpc import metrics_history, resources, token_issuer, version
 from apiserver.rpc.certificates import CertificateHandlers
 from apiserver.rpc.heartbeats import HeartbeatHandlers
 from apiserver.rpc.metrics_history import MetricsHistory
+from apiserver.rpc.namespaces import NamespaceHandlers
 from apiserver.rpc.pipeline import PipelineConfig, RequestPipeline
 from apiserver.rpc.pods.methods import NODES, PODS, pod_methods
 from apiserver.rpc.reviews import SERVICES as REVIEWS
@@ -60,6 +61,7 @@ from apiserver.workers import Worker
 log = structlog.get_logger(__name__)
 
 _SUFFIX_CHARACTERS = "bcdfghjklmnpqrstvwxz2456789"
+NAMESPACES = "steersman.core.v1.Namespaces"
 CERTIFICATES = "steersman.certificates.v1.CertificateSigningRequests"
 
 
@@ -380,6 +382,7 @@ def _handlers(
     extra_methods = {
         PODS: pod_methods(registries, pipeline, clock, node_channel),
         NODES: HeartbeatHandlers(registries[NODES], pipeline, lease).methods(),
+        NAMESPACES: NamespaceHandlers(registries[NAMESPACES], pipeline).methods(),
         CERTIFICATES: CertificateHandlers(registries[CERTIFICATES], pipeline, clock).methods(),
         ACCOUNTS: ServiceAccountHandlers(registries, pipeline, accounts).methods(),
     }

@@ -214,7 +214,7 @@ def write_clients() -> None:
         name = plural if plural not in seen else f"{plural}_{version}"
         seen.add(plural)
         alias = f"{kind}_{group.partition('.')[0]}" if name != plural else kind
-        client = "PodClient" if service == "steersman.core.v1.Pods" else f"ResourceClient[{alias}]"
+        client = f"{kind}Client" if (group, kind) in (("", "Pod"), ("", "Namespace")) else f"ResourceClient[{alias}]"
         imports.append(f"    from {module} import {kind} as {alias}")
         bodies.append(
             f"    @property\n    def {name}(self) -> {client}:\n"
@@ -233,6 +233,7 @@ def write_clients() -> None:
     (SDK / "steersman" / "_api_attributes.py").write_text(
         f"{BANNER}\nfrom __future__ import annotations\n\nfrom typing import TYPE_CHECKING, Any, cast\n\n"
         "from steersman import kinds\n\nif TYPE_CHECKING:\n"
+        "    from steersman.namespaces import NamespaceClient\n"
         "    from steersman.pods import PodClient\n    from steersman.resource import ResourceClient\n"
         + messages
         + attributes

@@ -34,12 +34,14 @@ class UpdateKind:
         server_side_apply: the change has computed `managed_fields` itself.
         internal: a change by the apiserver: spec and status may change together, immutable fields too.
         is_complete: the change sets no quantities and no fields that need defaults or warnings.
+        is_prepared: the change may set the fields that the strategy restores in other updates.
     """
 
     status: bool = False
     server_side_apply: bool = False
     internal: bool = False
     is_complete: bool = False
+    is_prepared: bool = False
 
 
 SPEC_UPDATE = UpdateKind()
@@ -231,7 +233,8 @@ class ObjectUpdater:
                 )
             if not update_kind.is_complete:
                 strategy.default(new)
-            strategy.prepare_update(new, old)
+            if not update_kind.is_prepared:
+                strategy.prepare_update(new, old)
         operation = STATUS if update_kind.status else UPDATE
         write = WriteAttributes(steps.kind, operation, user, new, copy_of(old), dry_run=dry_run)
         await steps.admit(write)

@@ -25,6 +25,7 @@ _RBAC_NAMES: dict[str, tuple[str, str]] = {
     "createtoken": ("create", "token"),
     "evict": ("create", "eviction"),
     "exec": ("create", "exec"),
+    "finalize": ("update", "finalize"),
     "getscale": ("get", "scale"),
     "heartbeat": ("update", "status"),
     "logs": ("get", "log"),

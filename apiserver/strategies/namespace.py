@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, ClassVar
 
 from steersman.core.v1.namespace_pb2 import Namespace
@@ -13,6 +14,17 @@ from apiserver.registry.strategy import Strategy
 
 FINALIZER = "kubernetes"
 NAME_LABEL = "kubernetes.io/metadata.name"
+
+
+def finalizer_violations(namespace: Namespace, *, allowed: Iterable[str] = ()) -> list[FieldViolation]:
+    """Return the violations in the names of `spec.finalizers`, except for the allowed names."""
+    known = frozenset(allowed)
+    return [
+        violation
+        for index, name in enumerate(namespace.spec.finalizers)
+        if name not in known
+        for violation in names.finalizer(f"spec.finalizers[{index}]", name)
+    ]
 
 
 class NamespaceStrategy(Strategy):
@@ -38,11 +50,13 @@ class NamespaceStrategy(Strategy):
 
     @override
     def prepare_update(self, new: Any, old: Any) -> None:
-        # The finalizer can only be removed while the namespace is being deleted.
-        if not old.metadata.HasField("deletion_timestamp"):
+        # Finalize changes the finalizers. Released controllers remove theirs by an update of a terminating namespace.
+        if not (old.metadata.HasField("deletion_timestamp") and new.HasField("spec")):
             new.spec.CopyFrom(old.spec)
-        elif not new.HasField("spec") and old.spec.finalizers:
-            new.spec.SetInParent()
+
+    @override
+    def validate_create(self, obj: Any) -> list[FieldViolation]:
+        return finalizer_violations(obj)
 
     @override
     def prepare_status_update(self, new: Any, old: Any) -> None:

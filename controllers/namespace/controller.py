@@ -122,14 +122,18 @@ class NamespaceController:
 
     async def _finalize(self, name: str) -> None:
         """Remove this controller's finalizer, after which the apiserver deletes the namespace."""
-
-        def change(found: Namespace) -> None:
-            kept = [each for each in found.spec.finalizers if each != FINALIZER]
-            del found.spec.finalizers[:]
-            found.spec.finalizers.extend(kept)
-
+        client = self._api.namespaces
         try:
-            await self._api.namespaces.modify(name, change, field_manager=MANAGER)
-        except errors.NotFound:
+            found = await client.get(name)
+            if FINALIZER not in found.spec.finalizers or not found.metadata.HasField("deletion_timestamp"):
+                return
+            found.spec.finalizers[:] = [each for each in found.spec.finalizers if each != FINALIZER]
+            try:
+                await client.finalize(found, field_manager=MANAGER)
+            except errors.Unsupported:
+                # An apiserver of the last release.
+                await client.update(found, field_manager=MANAGER)
+        except (errors.NotFound, errors.Conflict):
+            # After a conflict, the event of the other change brings the namespace here again.
             return
         log.info("namespace emptied", namespace=name)

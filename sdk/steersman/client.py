@@ -27,6 +27,7 @@ from steersman._api_attributes import ApiAttributes
 from steersman.config import Context
 from steersman.log import get_logger
 from steersman.meta.v1.requests_pb2 import ADDED, BOOKMARK, DELETED, MODIFIED
+from steersman.namespaces import NamespaceClient
 from steersman.outage import Outage
 from steersman.pods import PodClient
 from steersman.resource import ResourceClient, WatchEvent
@@ -34,7 +35,18 @@ from steersman.retry import Backoff
 from steersman.server.tls import client_context
 from steersman.transport import Channel, ChannelOptions
 
-__all__ = ["ADDED", "BOOKMARK", "DELETED", "MODIFIED", "Api", "PodClient", "ResourceClient", "WatchEvent", "connect"]
+__all__ = [
+    "ADDED",
+    "BOOKMARK",
+    "DELETED",
+    "MODIFIED",
+    "Api",
+    "NamespaceClient",
+    "PodClient",
+    "ResourceClient",
+    "WatchEvent",
+    "connect",
+]
 
 log = get_logger(__name__)
 
@@ -47,6 +59,11 @@ CALL_TIMEOUT_S = 30.0
 SERVER_SILENCE_MAX_S = 30
 
 # Size limit of responses. A page of a list is smaller.
+# Kinds with verbs of their own.
+_CLIENTS: dict[str, type[ResourceClient[Any]]] = {
+    "steersman.core.v1.Namespaces": NamespaceClient,
+    "steersman.core.v1.Pods": PodClient,
+}
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -112,7 +129,7 @@ class Api(ApiAttributes):
         found = kind if isinstance(kind, kinds.Kind) else kinds.of(kind)
         client = self._resources.get(found.service)
         if client is None or client.kind != found:
-            factory: Any = PodClient if found.service == "steersman.core.v1.Pods" else ResourceClient
+            factory = _CLIENTS.get(found.service, ResourceClient)
             client = self._resources[found.service] = factory(self, found)
         return client
 

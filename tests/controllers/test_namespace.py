@@ -84,3 +84,19 @@ def test_a_deletion_survives_a_kill_after_any_write(kill_every: int) -> None:
         NamespaceController(manager)
 
     assert run_with_kills(setup, scenario, every=kill_every)
+
+
+def test_a_finalizer_in_the_spec_keeps_an_emptied_namespace() -> None:
+    async def main() -> None:
+        async with testing.control_plane("controllers", seed=1) as plane:
+            namespaces = plane.api.namespaces
+            made = await namespaces.create(Namespace(metadata={"name": "brief"}))
+            made.spec.finalizers.append(HOLD)
+            await namespaces.finalize(made)
+            await namespaces.delete("brief")
+            emptied = until.Until("emptied", lambda found: list(found.spec.finalizers) == [HOLD])
+            await namespaces.wait("brief", emptied, timeout_s=60)
+            await namespaces.finalize(Namespace(metadata={"name": "brief"}))
+            await namespaces.wait("brief", until.deleted(), timeout_s=60)
+
+    run_virtual(main())

@@ -19,7 +19,16 @@ from typing import Any, Self, TypeVar, overload
 from google.protobuf.message import Message
 
 from steersman import client, config, deprecated, kinds
-from steersman._sync_clients import ApiAttributes, Bindings, Connection, Forward, PodClient, Process, ResourceClient
+from steersman._sync_clients import (
+    ApiAttributes,
+    Bindings,
+    Connection,
+    Forward,
+    NamespaceClient,
+    PodClient,
+    Process,
+    ResourceClient,
+)
 from steersman.config import Context
 from steersman.sync.portal import Portal
 
@@ -28,6 +37,7 @@ __all__ = [
     "Bindings",
     "Connection",
     "Forward",
+    "NamespaceClient",
     "PodClient",
     "Process",
     "ResourceClient",
@@ -75,7 +85,8 @@ class Api(ApiAttributes):
         face = self._face.resource(kind)
         known = self._resources.get(face.kind.service)
         if known is None:
-            made = PodClient if isinstance(face, client.PodClient) else ResourceClient
+            own: dict[type[Any], type[Any]] = {client.PodClient: PodClient, client.NamespaceClient: NamespaceClient}
+            made = own.get(type(face), ResourceClient)
             known = self._resources.setdefault(face.kind.service, made(self._portal, face))
         return known
 
