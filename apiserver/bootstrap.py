@@ -34,6 +34,7 @@ from apiserver.config import ApiserverSettings, AuditSettings, TokenSettings
 from apiserver.custom_resources.definitions import CustomResources
 from apiserver.flowcontrol import FlowController
 from apiserver.metrics import Metrics
+from apiserver.registry import autoscalers
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import RegistryDeps
@@ -115,6 +116,7 @@ class Apiserver:
         discovered = strategies.discover(settings.ranges.families)
         self.registries = {kind.service: Registry(kind, strategy, deps) for kind, strategy in discovered}
         self._caches = {registry.resource: registry.cache for registry in self.registries.values()}
+        deps.autoscalers.use(self.registries[autoscalers.SERVICE].select)
         authorizer = authorization.authorizer(self.registries)
         accounts = _account_tokens(settings.tokens, self.registries, clock, deps.new_uid)
         webhooks = WebhookCaller(ServerFinder(self.registries, node_channel, chance), deps.new_uid)

@@ -113,7 +113,7 @@ class Mutations(AdmissionPlugin):
             getattr(kept, name).MergeFrom(getattr(metadata, name))
         metadata.CopyFrom(kept)
         if write.operation == STATUS:
-            system_fields.restore_all_but_status(obj, write.old)
+            system_fields.restore_all_but_status(obj, before)
             strategy.prepare_status_update(obj, write.old)
         elif write.kind.has_status:
             obj.ClearField("status")

@@ -1,7 +1,8 @@
-"""Sets of fields in Kubernetes' format FieldsV1, as in `managedFields`.
+"""Sets of fields, and Kubernetes' format FieldsV1 in which `managedFields` holds them.
 
-A set is a nested dict. Its keys are `f:<name>` for a field or a map key, `k:{"name":"web"}` for an element of a list
-with keys, and `v:"x"` for an element of a set; `.` is the element itself. An empty dict is a leaf, the whole value.
+A field is the path of its keys: `f:<name>` for a member of a struct or a map, `k:{"name":"web"}` for an element of a
+list with keys, and `v:"x"` for an element of a set. FieldsV1 is the tree of these paths. In it, `.` says that a node
+with children is in the set itself:
 
     {"f:spec": {"f:replicas": {}, "f:containers": {'k:{"name":"web"}': {".": {}, "f:image": {}}}}}
 """
@@ -9,138 +10,102 @@ with keys, and `v:"x"` for an element of a set; `.` is the element itself. An em
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
-from typing import Any, cast
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
+from typing import TypeAlias
 
-from google.protobuf.descriptor import FieldDescriptor
-from google.protobuf.message import Message
-from steersman.manifests import codec
-from steersman.meta.v1 import annotations_pb2
+from apiserver.apply.schema import Json
 
-FieldSet = dict[str, Any]
+Field: TypeAlias = tuple[str, ...]
+FieldSet: TypeAlias = frozenset[Field]
+Tree: TypeAlias = dict[str, "Tree"]
 
-# Defaults of list keys. An applied element without the key would otherwise not match its stored element.
-_KEY_DEFAULTS = {"protocol": "TCP"}
 SELF = "."
+# Defaults of list keys. An applied element without the key would otherwise not match its stored element.
+KEY_DEFAULTS = {"protocol": "TCP"}
+# The objects of a workload have the same sets, so the conversions of small sets are cached.
+_CACHED_SETS, _CACHED_BYTES_MAX, _CACHED_FIELDS_MAX = 128, 4096, 160
 
-# Messages that have one owner as a whole.
-_VALUES = frozenset(
-    {
-        "google.protobuf.Timestamp",
-        "google.protobuf.StringValue",
-        "steersman.meta.v1.IntOrString",
-        "steersman.meta.v1.FieldsV1",
-        "steersman.meta.v1.RawExtension",
-    }
-)
+_compact = json.JSONEncoder(separators=(",", ":")).encode
 
 
-def is_leaf(field: FieldDescriptor) -> bool:
-    """Return whether the field has one owner as a whole."""
-    if codec.semantics(field).atomic:
-        return True
-    if codec.is_map(field):
-        return False
-    if field.is_repeated:
-        return not (list_keys(field) or is_set(field))
-    message = field.message_type
-    if message is None or message.full_name in _VALUES:
-        return True
-    is_atomic = message.GetOptions().Extensions[cast(Any, annotations_pb2.message)].whole
-    return bool(is_atomic and not codec.semantics(field).granular)
+def element_key(names: Sequence[str], values: Iterable[Json]) -> str:
+    """Return the key of a list element from the values of its key fields, whose names are sorted."""
+    identity = {name: _whole(value) or KEY_DEFAULTS.get(name, "") for name, value in zip(names, values, strict=True)}
+    return "k:" + _compact(identity)
 
 
-def is_set(field: FieldDescriptor) -> bool:
-    """Return whether the field is a list of scalars with an owner for each element."""
-    return codec.semantics(field).list_set
+def value_key(value: Json) -> str:
+    """Return the key of an element of a set."""
+    return "v:" + _compact(_whole(value))
 
 
-def list_keys(field: FieldDescriptor) -> list[str]:
-    """Return the JSON names of the fields that identify the elements of a list; empty: the list has no keys."""
-    return list(codec.semantics(field).list_map_key)
+def _whole(value: Json) -> Json:
+    return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
-def element_key(field: FieldDescriptor, element: Message) -> str:
-    """Return the key of a list element."""
-    identity: dict[str, Any] = {}
-    for name in list_keys(field):
-        found = codec.field_named(element.DESCRIPTOR, name)
-        if found is not None:
-            holder: Any = element
-            for step in found[0]:
-                holder = getattr(holder, step.name)
-            identity[name] = getattr(holder, found[1].name) or _KEY_DEFAULTS.get(name, "")
-    return "k:" + json.dumps(identity, separators=(",", ":"), sort_keys=True)
+def tree_of(fields: Iterable[Field]) -> Tree:
+    """Return the tree of a set."""
+    root: Tree = {}
+    # A node is sorted directly before its descendants.
+    previous: Field | None = None
+    node = root
+    for field in sorted(fields):
+        if previous is not None and field[: len(previous)] == previous:
+            node[SELF] = {}
+        node = root
+        for key in field:
+            node = node.setdefault(key, {})
+        previous = field
+    if previous == ():
+        root[SELF] = {}
+    return root
 
 
-def value_key(value: Any) -> str:
-    """Return the key of an element in a set of scalars."""
-    return "v:" + json.dumps(value, separators=(",", ":"))
+def encode(fields: FieldSet) -> bytes:
+    """Return a set as FieldsV1."""
+    return _cached_encode(fields) if len(fields) <= _CACHED_FIELDS_MAX else _encode(fields)
 
 
-def values(message: Message, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield the leaves of a message's fields that are set, each with a value that can be compared."""
-    for field, value in message.ListFields():
-        if codec.is_inline(field):
-            yield from values(value, path)
-            continue
-        here = (*path, f"f:{field.json_name}")
-        if is_leaf(field):
-            yield here, (dict(value) if codec.is_map(field) else list(value)) if field.is_repeated else value
-        elif codec.is_map(field):
-            for name in value:
-                yield (*here, f"f:{name}"), value[name]
-        elif is_set(field):
-            for item in value:
-                yield (*here, value_key(item)), item
-        elif field.is_repeated:
-            for item in value:
-                element = (*here, element_key(field, item))
-                yield (*element, SELF), True
-                yield from values(item, element)
-        elif value.ListFields():
-            yield from values(value, here)
-        else:
-            yield here, value
+def decode(raw: bytes) -> FieldSet:
+    """Return the set in FieldsV1.
+
+    Raises:
+        ValueError: it is malformed.
+    """
+    return _cached_decode(raw) if len(raw) <= _CACHED_BYTES_MAX else _decode(raw)
 
 
-def overwritten(live: Message, applied: Message) -> str | None:
-    """Return a field with several values and one owner that `applied` would replace, such as `spec.selector`."""
-    before = dict(values(live))
-    for leaf, value in values(applied):
-        is_whole = isinstance(value, (dict, list)) or (
-            isinstance(value, Message) and value.DESCRIPTOR.full_name not in _VALUES
-        )
-        if is_whole and leaf in before and before[leaf] != value:
-            return show(leaf)
-    return None
+def _encode(fields: FieldSet) -> bytes:
+    return _compact(tree_of(fields)).encode()
 
 
-def leaves(fields: FieldSet, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
-    """Yield the paths of a set's leaves."""
-    for key, inner in fields.items():
-        if inner:
-            yield from leaves(inner, (*path, key))
-        else:
-            yield (*path, key)
+def _decode(raw: bytes) -> FieldSet:
+    try:
+        return frozenset(_fields_in(json.loads(raw or b"{}"), ()))
+    except RecursionError:
+        raise ValueError("too deep") from None
 
 
-def of_leaves(paths: Iterable[tuple[str, ...]]) -> FieldSet:
-    """Return the set with these leaves."""
-    fields: FieldSet = {}
-    for path in sorted(paths):
-        here = fields
-        for key in path:
-            here = here.setdefault(key, {})
-    return fields
+_cached_encode, _cached_decode = lru_cache(_CACHED_SETS)(_encode), lru_cache(_CACHED_SETS)(_decode)
 
 
-def show(path: tuple[str, ...]) -> str:
-    """Format a leaf's path for messages: `spec.template.spec.containers[name="web"].image`."""
-    text = ""
-    for key in path:
+def _fields_in(tree: Json, path: Field) -> Iterator[Field]:
+    if not isinstance(tree, dict):
+        raise ValueError("not a mapping")
+    if path and not tree:
+        yield path
+    for key, inner in tree.items():
         if key == SELF:
-            continue
+            yield path
+        else:
+            yield from _fields_in(inner, (*path, key))
+
+
+def show(field: Field) -> str:
+    """Format a field of an object for messages: `spec.template.spec.containers[name="web"].image`."""
+    text = ""
+    for key in field:
         mark, rest = key[:2], key[2:]
         if mark == "k:":
             pairs = (f"{name}={json.dumps(value)}" for name, value in json.loads(rest).items())

@@ -1,234 +1,168 @@
-"""Merges applied fields into the stored object, and records the owners of fields."""
+"""Merges a manifest into an object, both in JSON form. No argument is changed.
+
+An apply has two steps. `without_dropped` removes the fields that were in the manager's last manifest and are not in
+this one; `merged` then writes the manifest over the rest.
+
+    last manifest    env: [A, B]      strategy: {type: Recreate}
+    object           env: [A, B, X]   strategy: {type: Recreate}      another writer added X
+    manifest         env: [C, A]
+    result           env: [C, A, X]                                   the strategy gets its default again
+"""
 
 from __future__ import annotations
 
-import json
-from typing import Any
+from collections import Counter
+from dataclasses import dataclass
 
-from google.protobuf.descriptor import FieldDescriptor
-from google.protobuf.timestamp_pb2 import Timestamp
-from steersman.manifests import codec
-from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
+from apiserver.apply import alternatives, fieldset, list_order
+from apiserver.apply.fields import element_keys, parts_of
+from apiserver.apply.fieldset import SELF, Field, FieldSet, Tree
+from apiserver.apply.schema import ATOMIC, OBJECT_META, Document, Form, Json, Schema
 
-from apiserver.apply import fieldset
-from apiserver.apply.fieldset import FieldSet
-
-APPLY, UPDATE = "Apply", "Update"
-BEFORE_FIRST_APPLY = "before-first-apply"
-
-# Fields of metadata that have no owner.
-_NOT_OWNED = frozenset(
-    {
-        "f:name",
-        "f:namespace",
-        "f:generateName",
-        "f:uid",
-        "f:resourceVersion",
-        "f:generation",
-        "f:selfLink",
-        "f:creationTimestamp",
-        "f:deletionTimestamp",
-        "f:deletionGracePeriodSeconds",
-        "f:managedFields",
-    }
-)
-
-Leaf = tuple[str, ...]
+_GONE = object()
 
 
-class FieldsConflict(Exception):
-    """Other managers own applied fields with other values; `owners` maps each manager to its fields."""
-
-    def __init__(self, owners: dict[str, list[str]]) -> None:
-        super().__init__(str(owners))
-        self.owners = owners
-
-
-def owned_values(obj: Any) -> dict[Leaf, Any]:
-    """Return the fields of an object that can have owners, with values that can be compared."""
-    return {
-        leaf: value
-        for leaf, value in fieldset.values(obj)
-        if leaf[0] != "f:metadata" or (len(leaf) > 1 and leaf[1] not in _NOT_OWNED)
-    }
-
-
-def _read(entry: ManagedFieldsEntry) -> set[Leaf]:
-    return set(fieldset.leaves(json.loads(entry.fields_v1.raw or b"{}")))
-
-
-def _write(entry: ManagedFieldsEntry, leaves: set[Leaf]) -> None:
-    entry.fields_type = "FieldsV1"
-    entry.fields_v1.raw = json.dumps(fieldset.of_leaves(leaves), separators=(",", ":")).encode()
-
-
-def apply_fields(live: Any, applied: Any, manager: str, *, api_version: str, force: bool, now: Timestamp) -> Any:
-    """Return the object with the applied fields, and without fields that the manager applied before and no longer does.
+def merged(stored: Json, applied: Json, schema: Schema, *, declarative: bool = False) -> Json:
+    """Return a value with the applied one written over it.
 
     Args:
-        live: the stored object; not changed.
-        applied: the applied fields.
-        manager: the field manager.
-        api_version: API version of the fields, for the record.
-        force: take fields over from other managers.
-        now: time for the record.
-
-    Raises:
-        FieldsConflict: another manager owns an applied field with another value, and `force` is not set.
+        stored: the value in the object; None if it has none.
+        applied: the value in the manifest.
+        schema: the schema of both.
+        declarative: treat null and new list elements as `kubectl apply` does.
     """
-    applied_values, live_values = owned_values(applied), owned_values(live)
-    applied_fields = set(applied_values)
-    merged = type(live)()
-    merged.CopyFrom(live)
-    entries = [entry for entry in live.metadata.managed_fields if entry.operation in (APPLY, UPDATE)]
-    own = next((e for e in entries if e.operation == APPLY and e.manager == manager and not e.subresource), None)
-    before = _read(own) if own is not None else set()
-    others = [(entry, _read(entry)) for entry in entries if entry is not own]
-    if not entries and live.metadata.uid:
-        # The object was never applied. Its fields belong to a manager for all earlier writers.
-        unknown = ManagedFieldsEntry(manager=BEFORE_FIRST_APPLY, operation=UPDATE, api_version=api_version, time=now)
-        others = [(unknown, set(live_values))]
-
-    differing = {leaf for leaf, value in applied_values.items() if live_values.get(leaf, _MISSING) != value}
-    conflicts: dict[str, list[str]] = {}
-    for entry, leaves in others:
-        contested = sorted(leaves & differing)
-        # Fields from before the first apply are taken over without a conflict, as in Kubernetes.
-        if contested and entry.manager not in (BEFORE_FIRST_APPLY, manager):
-            conflicts.setdefault(entry.manager, []).extend(fieldset.show(leaf) for leaf in contested)
-    if conflicts and not force:
-        raise FieldsConflict(conflicts)
-
-    elsewhere = set().union(*(leaves for _, leaves in others)) if others else set()
-    _remove(merged, fieldset.of_leaves(before - applied_fields - elsewhere))
-    merge_fields(merged, applied)
-
-    merged.metadata.ClearField("managed_fields")
-    for entry, leaves in others:
-        kept = leaves - differing
-        if kept:
-            copy = merged.metadata.managed_fields.add()
-            copy.CopyFrom(entry)
-            _write(copy, kept)
-    record = merged.metadata.managed_fields.add(manager=manager, operation=APPLY, api_version=api_version, time=now)
-    if own is not None and before == applied_fields and not differing:
-        record.time.CopyFrom(own.time)
-    _write(record, applied_fields)
-    return merged
+    if applied is None and not declarative and schema.form not in (Form.ATOMIC, Form.UNTYPED):
+        # The parts that are left belong to other managers.
+        return stored or None
+    if schema.has_members(applied) and isinstance(stored, dict):
+        result = dict(stored)
+        for name in alternatives.displaced(stored, applied, schema):
+            del result[name]
+        for name, value in applied.items():
+            member = schema.member(name)
+            if member is not None:
+                result[name] = merged(stored.get(name), value, member, declarative=declarative)
+        return result
+    if schema.has_elements(applied):
+        return _merged_list(stored if isinstance(stored, list) else [], applied, schema, declarative=declarative)
+    return applied
 
 
-def record_update(new: Any, old: Any, manager: str, *, api_version: str, subresource: str, now: Timestamp) -> None:
-    """Record in `new` that a manager changed it by an update, and now owns the changed fields."""
-    before, after = owned_values(old), owned_values(new)
-    changed = {leaf for leaf, value in after.items() if before.get(leaf, _MISSING) != value}
-    if not changed and before.keys() <= after.keys():
-        return
-    kept: list[tuple[ManagedFieldsEntry, set[Leaf]]] = []
-    own: tuple[ManagedFieldsEntry, set[Leaf]] | None = None
-    for entry in old.metadata.managed_fields:
-        leaves = (_read(entry) - changed) & after.keys()
-        if entry.operation == UPDATE and entry.manager == manager and entry.subresource == subresource:
-            own = (entry, leaves)
-        elif leaves:
-            kept.append((entry, leaves))
-    fresh = ManagedFieldsEntry(
-        manager=manager, operation=UPDATE, api_version=api_version, subresource=subresource, time=now
-    )
-    leaves = (own[1] if own is not None else set()) | changed
-    if leaves:
-        kept.append((fresh, leaves))
-    new.metadata.ClearField("managed_fields")
-    for entry, remaining in kept:
-        copy = new.metadata.managed_fields.add()
-        copy.CopyFrom(entry)
-        _write(copy, remaining)
+def _merged_list(stored: list[Json], applied: list[Json], schema: Schema, *, declarative: bool) -> list[Json]:
+    stored_keys, applied_keys = element_keys(stored, schema), element_keys(applied, schema)
+    if schema.form is Form.SET:
+        unique = dict(zip(applied_keys, applied, strict=True))
+        applied_keys, applied = list(unique), list(unique.values())
+    old = dict(zip(list_order.numbered(stored_keys), stored, strict=True))
+    new = dict(zip(list_order.numbered(applied_keys), applied, strict=True))
+    stored_counts, applied_counts = Counter(stored_keys), Counter(applied_keys)
+
+    def element(identity: tuple[str, int]) -> Json:
+        key = identity[0]
+        if identity not in new:
+            return old[identity]
+        # Elements with equal keys cannot be told apart, so the manifest's replace them all.
+        is_unique = stored_counts[key] == applied_counts[key] == 1
+        if not is_unique:
+            return new[identity]
+        return merged(old[identity], new[identity], schema.item or ATOMIC, declarative=declarative)
+
+    kept = [identity for identity in old if identity in new or identity[0] not in applied_counts]
+    order = list_order.new_first if declarative else list_order.new_last
+    return [element(identity) for identity in order(kept, list(new))]
 
 
-_MISSING = object()
+@dataclass(frozen=True)
+class _Owners:
+    """The subtrees of one value in three sets; None: the set has nothing there."""
+
+    last: Tree
+    applied: Tree | None
+    protected: Tree | None
+
+    def at(self, key: str) -> _Owners:
+        """Return the subtrees of a part that the last manifest had."""
+        return _Owners(self.last[key], (self.applied or {}).get(key), (self.protected or {}).get(key))
 
 
-def _remove(message: Any, fields: FieldSet) -> None:
-    """Remove the leaves of a set from a message."""
-    for key, inner in fields.items():
-        found = codec.field_named(message.DESCRIPTOR, key[2:])
-        if found is None:
+def without_dropped(
+    obj: Document, schema: Schema, *, last: FieldSet, applied: FieldSet, protected: FieldSet
+) -> Document:
+    """Return an object without the fields that have left a manager's manifest.
+
+    A struct or list element that has left goes as a whole, with its defaults and with additions by others. Maps, lists
+    and metadata lose only the manager's own entries.
+
+    Args:
+        obj: the object.
+        schema: its schema.
+        last: the fields of the last manifest.
+        applied: the fields of this one.
+        protected: fields that stay in any case.
+    """
+    if last <= applied:
+        return obj
+    owners = _Owners(fieldset.tree_of(last), fieldset.tree_of(applied), fieldset.tree_of(protected))
+    result: Document = _prune_parts(obj, schema, owners)
+    return result
+
+
+def _prune_parts(value: Json, schema: Schema, owners: _Owners, *, keys: tuple[str, ...] = ()) -> Json:
+    """Return a value without the parts that have left; the members named in `keys` stay."""
+    if schema.has_elements(value):
+        elements = [
+            _prune_element(element, schema, owners.at(key)) if key in owners.last else element
+            for key, element in zip(element_keys(value, schema), value, strict=True)
+        ]
+        return [element for element in elements if element is not _GONE]
+    if not schema.has_members(value):
+        return value
+    result = dict(value)
+    for key in owners.last:
+        name = key[2:]
+        member = schema.member(name) if key.startswith("f:") and name in result and name not in keys else None
+        if member is None:
             continue
-        path, field = found
-        holder = message
-        for step in path:
-            holder = getattr(holder, step.name)
-        value = getattr(holder, field.name)
-        if not inner:
-            holder.ClearField(field.name)
-        elif codec.is_map(field):
-            for name in inner:
-                value.pop(name[2:], None)
-        elif field.is_repeated:
-            _remove_elements(field, value, inner)
-        elif holder.HasField(field.name):
-            _remove(value, inner)
-            if not value.ListFields():
-                holder.ClearField(field.name)
+        result[name] = _prune_member(result[name], member, schema, owners.at(key))
+        if result[name] is _GONE:
+            for alias in alternatives.aliases(name, schema):
+                result.pop(alias, None)
+    return result
 
 
-def _remove_elements(field: FieldDescriptor, elements: Any, fields: FieldSet) -> None:
-    """Remove elements from a list, or fields from its elements."""
-    kept = []
-    for item in elements:
-        inner = fields.get(fieldset.value_key(item) if fieldset.is_set(field) else fieldset.element_key(field, item))
-        if inner is None:
-            kept.append(item)
-        elif inner and fieldset.SELF not in inner:
-            _remove(item, inner)
-            kept.append(item)
-    if len(kept) < len(elements):
-        del elements[:]
-        elements.extend(kept)
+def _prune_element(element: Json, schema: Schema, owners: _Owners) -> Json:
+    is_protected = owners.protected is not None and (not owners.protected or SELF in owners.protected)
+    if owners.applied is None and not is_protected:
+        return _GONE
+    return _prune_parts(element, schema.item or ATOMIC, owners, keys=schema.keys)
 
 
-def merge_fields(into: Any, applied: Any) -> None:
-    """Merge the fields that are set in `applied` into a message."""
-    for field, value in applied.ListFields():
-        if field.json_name == "managedFields" and field.containing_type.name == "ObjectMeta":
-            continue
-        if codec.is_inline(field):
-            target = getattr(into, field.name)
-            target.SetInParent()
-            merge_fields(target, value)
-        elif fieldset.is_leaf(field):
-            into.ClearField(field.name)
-            _set(into, field, value)
-        elif codec.is_map(field):
-            container = getattr(into, field.name)
-            for key in value:
-                container[key] = value[key]
-        elif fieldset.is_set(field):
-            container = getattr(into, field.name)
-            # Without duplicates, in the order of the request.
-            present = set(container)
-            container.extend(item for item in dict.fromkeys(value) if item not in present)
-        elif field.is_repeated:
-            container = getattr(into, field.name)
-            known = {fieldset.element_key(field, item): item for item in container}
-            for item in value:
-                match = known.get(fieldset.element_key(field, item))
-                if match is None:
-                    container.add().CopyFrom(item)
-                else:
-                    merge_fields(match, item)
-        else:
-            target = getattr(into, field.name)
-            target.SetInParent()
-            merge_fields(target, value)
+def _prune_member(value: Json, schema: Schema, parent: Schema, owners: _Owners) -> Json:
+    has_left = owners.applied is None
+    # The releases up to fe2eb58f recorded preserved JSON and the values of maps as a whole.
+    was_whole = not owners.last and (schema.form is Form.UNTYPED or parent.form is Form.MAP)
+    if owners.protected is None:
+        if has_left and (was_whole or not _is_shared(value, schema, parent)):
+            return _GONE
+        if was_whole and owners.applied:
+            return _GONE
+    rest = _prune_parts(value, schema, owners)
+    return _GONE if has_left and owners.protected is None and not rest else rest
 
 
-def _set(into: Any, field: FieldDescriptor, value: Any) -> None:
-    if field.is_repeated or field.message_type is not None:
-        if codec.is_map(field):
-            getattr(into, field.name).MergeFrom(value)
-        elif field.is_repeated:
-            getattr(into, field.name).extend(value)
-        else:
-            getattr(into, field.name).CopyFrom(value)
-    else:
-        setattr(into, field.name, value)
+def _is_shared(value: Json, schema: Schema, parent: Schema) -> bool:
+    """Return whether a value is a collection, to which each writer adds entries of its own."""
+    if schema.message is not None:
+        return parent.is_object or schema.message.full_name == OBJECT_META
+    return schema.has_members(value) or schema.has_elements(value)
+
+
+def overwritten(stored: Json, applied: Json, schema: Schema, path: Field = ()) -> Field | None:
+    """Return an atomic mapping or list that a merge would replace with another, such as `spec.selector`."""
+    before, after = parts_of(stored, schema), parts_of(applied, schema)
+    if before is None or after is None:
+        return path if isinstance(stored, (dict, list)) and stored and stored != applied else None
+    for key, (value, inner) in after.items():
+        if key in before and (found := overwritten(before[key][0], value, inner, (*path, key))):
+            return found
+    return None

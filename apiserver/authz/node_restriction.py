@@ -71,8 +71,14 @@ def check_write(user: User, verb: str, resource: str, obj: Any, old: Any | None)
                 refuse(why)
         elif obj.metadata.labels != old.metadata.labels:
             refuse("a node may not change the labels of pods")
-    elif resource == "persistentvolumeclaims" and old is not None and obj.spec != old.spec:
+        elif obj.metadata.annotations.get(MIRROR) != old.metadata.annotations.get(MIRROR):
+            refuse(f"a node may not change the annotation {MIRROR}")
+    elif resource == "persistentvolumeclaims" and old is not None and _desired(obj) != _desired(old):
         refuse("a node may write only the status of a claim")
+
+
+def _desired(claim: Any) -> tuple[Any, ...]:
+    return claim.spec, claim.metadata.labels, claim.metadata.annotations
 
 
 def _forbidden_node_change(obj: Any, old: Any | None) -> str:

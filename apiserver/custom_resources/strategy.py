@@ -34,6 +34,9 @@ class CustomStrategy(Strategy):
         kind: the kind with its current definition.
     """
 
+    status_metadata = ()
+    has_default_list_keys = True
+
     def __init__(self, kind: CustomKind) -> None:
         super().__init__()
         self._rules = _Rules(kind)

@@ -9,11 +9,14 @@ from typing import Any
 
 import jsonpatch
 import jsonpointer
+from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.errors import FieldViolation
+from steersman.kinds import Kind
 from steersman.manifests import codec
 from steersman.meta.v1.requests_pb2 import JSON_PATCH, MERGE_PATCH, PatchType
 
 from apiserver import errors
+from apiserver.patch.implied_structs import ImpliedStructs
 from apiserver.patch.strategic import merge_strategically
 
 PATCH_BYTES_MAX = 3 * 1024 * 1024
@@ -21,18 +24,19 @@ OPERATIONS_MAX, OPERATIONS_PER_PAUSE = 10_000, 50
 DEPTH_MAX = 128
 
 
-def parse(patch: bytes, warn: Callable[[str], None]) -> Any:
-    """Parse a patch.
+def parse(patch: bytes, warn: Callable[[str], None], field: str = "patch") -> Any:
+    """Parse a patch or a manifest.
 
     Args:
         patch: JSON.
         warn: called with a warning for each duplicate key. The last one counts.
+        field: the field of the request, for errors.
 
     Raises:
         BadRequest: it is too large, too deep or not JSON.
     """
     if len(patch) > PATCH_BYTES_MAX:
-        raise errors.BadRequest("patch", f"{len(patch)} bytes, at most {PATCH_BYTES_MAX}")
+        raise errors.BadRequest(field, f"{len(patch)} bytes, at most {PATCH_BYTES_MAX}")
 
     def mapping(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         found = dict(pairs)
@@ -47,18 +51,18 @@ def parse(patch: bytes, warn: Callable[[str], None]) -> Any:
     try:
         document = json.loads(patch, object_pairs_hook=mapping)
     except (ValueError, RecursionError) as error:
-        raise errors.BadRequest("patch", f"not JSON: {error}") from error
-    _check_depth(document)
+        raise errors.BadRequest(field, f"not JSON: {error}") from error
+    _check_depth(document, field)
     return document
 
 
-def _check_depth(document: Any) -> None:
+def _check_depth(document: Any, field: str) -> None:
     """Limit the depth, because patches are applied recursively. No kind is nearly as deep."""
     level, depth = [document], 0
     while level:
         depth += 1
         if depth > DEPTH_MAX:
-            raise errors.BadRequest("patch", f"more than {DEPTH_MAX} levels deep")
+            raise errors.BadRequest(field, f"more than {DEPTH_MAX} levels deep")
         level = [
             inner
             for each in level
@@ -80,6 +84,7 @@ async def apply_patch(
     document: Any,
     patch_type: PatchType,
     *,
+    kind: Kind,
     strict: bool,
     warn: Callable[[str], None],
     pause: Callable[[], Awaitable[None]],
@@ -87,9 +92,10 @@ async def apply_patch(
     """Return the object with a patch applied.
 
     Args:
-        old: the stored object.
+        old: the stored object, with its resource version.
         document: the parsed patch.
         patch_type: type of the patch; unspecified: strategic merge patch.
+        kind: kind of the object, or of the object that a Scale belongs to.
         strict: reject unknown fields; otherwise warn about them.
         warn: called with a warning for each unknown field.
         pause: lets other requests run; awaited regularly during a long JSON patch.
@@ -100,7 +106,9 @@ async def apply_patch(
     """
     before = codec.encode(old)
     if patch_type == JSON_PATCH:
-        after = await _json_patch(before, document, pause)
+        implied = ImpliedStructs(before, old.DESCRIPTOR)
+        after = await _json_patch({**type_of(type(old), kind), **before}, document, pause)
+        implied.remove_unused(after)
     else:
         if not isinstance(document, dict):
             raise errors.BadRequest("patch", f"expected a mapping, got {codec.describe(document)}")
@@ -108,15 +116,27 @@ async def apply_patch(
             after = _merge_patch(before, document)
         else:
             after = merge_strategically(before, document, old.DESCRIPTOR)
+    return decode_result(type(old), after, old.metadata.name, None if strict else warn)
 
-    def unknown(problem: codec.DataProblem) -> None:
-        warn(str(problem))
 
+def type_of(message: type[Any], kind: Kind) -> dict[str, str]:
+    """Return `apiVersion` and `kind` of a kind's objects, or of their Scale."""
+    if message is Scale:
+        return {"apiVersion": "autoscaling/v1", "kind": "Scale"}
+    return {"apiVersion": kind.api_version, "kind": kind.kind}
+
+
+def decode_result(message: type[Any], data: Any, name: str, warn: Callable[[str], None] | None = lambda _: None) -> Any:
+    """Convert the JSON form of the object `name` to a message.
+
+    Raises:
+        InvalidObject: a value has the wrong type, or a field is unknown and `warn` is None.
+    """
     try:
-        return codec.decode(type(old), after, on_unknown=None if strict else unknown)
+        return codec.decode(message, data, on_unknown=None if warn is None else lambda problem: warn(str(problem)))
     except codec.DecodeError as error:
         violations = [FieldViolation(codec.show_path(p.path), p.text) for p in error.problems]
-        raise errors.InvalidObject(old.DESCRIPTOR.name, old.metadata.name, violations) from error
+        raise errors.InvalidObject(message.DESCRIPTOR.name, name, violations) from error
 
 
 async def _json_patch(before: Any, document: Any, pause: Callable[[], Awaitable[None]]) -> Any:
@@ -124,7 +144,7 @@ async def _json_patch(before: Any, document: Any, pause: Callable[[], Awaitable[
         raise errors.BadRequest("patch", f"a JSON patch is a list of operations, got {codec.describe(document)}")
     if len(document) > OPERATIONS_MAX:
         raise errors.BadRequest("patch", f"{len(document)} operations, at most {OPERATIONS_MAX}")
-    after, copied = copy.deepcopy(before), 0
+    after, copied = before, 0
     try:
         for index, operation in enumerate(document):
             if index % OPERATIONS_PER_PAUSE == OPERATIONS_PER_PAUSE - 1:
@@ -135,10 +155,20 @@ async def _json_patch(before: Any, document: Any, pause: Callable[[], Awaitable[
                 copied += len(json.dumps(jsonpointer.resolve_pointer(after, operation.get("from", ""))))
                 if copied > PATCH_BYTES_MAX:
                     raise errors.BadRequest("patch", f"copies more than {PATCH_BYTES_MAX} bytes")
-            after = jsonpatch.apply_patch(after, [operation], in_place=True)
+            if not _tests_absence(operation, after):
+                # The operation is needed again if another writer comes first.
+                after = jsonpatch.apply_patch(after, [copy.deepcopy(operation)], in_place=True)
         return after
     except (jsonpatch.JsonPatchException, jsonpointer.JsonPointerException, TypeError, KeyError, ValueError) as error:
         raise errors.BadRequest("patch", f"cannot be applied: {error}") from error
+
+
+def _tests_absence(operation: Any, document: Any) -> bool:
+    """Return whether an operation tests an absent field for null, which holds in Kubernetes."""
+    if not isinstance(operation, dict) or operation.get("op") != "test" or operation.get("value", False) is not None:
+        return False
+    parent, name = jsonpointer.JsonPointer(operation["path"]).to_last(document)
+    return isinstance(parent, dict) and name not in parent
 
 
 def _merge_patch(before: Any, document: Any) -> Any:

@@ -6,7 +6,7 @@ the option `merge_list` merge as sets, and other lists are replaced. Directives:
     $patch: replace | delete | merge        in a mapping or in a list element
     $retainKeys: [names]                    drop all other fields
     $deleteFromPrimitiveList/<field>: [...] remove values from a set
-    $setElementOrder/<field>: [...]         order of the result
+    $setElementOrder/<field>: [...]         order of the result; without it, the order of the patch
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from typing import Any
 from steersman.manifests import codec
 
 from apiserver import errors
+from apiserver.apply import list_order
 
 _DELETED = object()
 _PATCH, _RETAIN = "$patch", "$retainKeys"
@@ -55,9 +56,11 @@ def merge_strategically(before: dict[str, Any], patch: dict[str, Any], descripto
             after.pop(name, None)
         else:
             after[name] = _merge_value(name, after.get(name), value, descriptor)
+            if isinstance(value, list) and _is_merged(descriptor, name):
+                orders.setdefault(name, value)
     for name, order in orders.items():
         if isinstance(after.get(name), list):
-            after[name] = _ordered(after[name], order, _merge_key(descriptor, name))
+            after[name] = _ordered(after[name], before.get(name), order, _merge_key(descriptor, name))
     return after
 
 
@@ -81,6 +84,11 @@ def _merge_key(descriptor: Any, name: str) -> str:
     return codec.semantics(found[1]).merge_key if found is not None else ""
 
 
+def _is_merged(descriptor: Any, name: str) -> bool:
+    found = codec.field_named(descriptor, name) if descriptor is not None else None
+    return found is not None and bool(codec.semantics(found[1]).merge_key or codec.semantics(found[1]).merge_list)
+
+
 def _merge_value(name: str, before: Any, value: Any, descriptor: Any) -> Any:
     found = codec.field_named(descriptor, name) if descriptor is not None else None
     field = found[1] if found is not None else None
@@ -98,7 +106,7 @@ def _merge_value(name: str, before: Any, value: Any, descriptor: Any) -> Any:
         if codec.semantics(field).merge_list:
             items = before if isinstance(before, list) else []
             known = _identities(items)
-            return [*items, *(item for item in value if _identity(item) not in known)]
+            return [*items, *{_identity(item): item for item in value if _identity(item) not in known}.values()]
     return value
 
 
@@ -124,12 +132,17 @@ def _merge_elements(name: str, before: list[Any], patch: list[Any], key: str, in
     return [item for item in after if item is not _DELETED]
 
 
-def _ordered(items: list[Any], order: list[Any], key: str) -> list[Any]:
-    indexes: dict[Any, int] = {}
-    for index, item in enumerate(order):
-        indexes.setdefault(_identity(item.get(key) if isinstance(item, dict) else item), index)
+def _ordered(items: list[Any], before: Any, order: list[Any], key: str) -> list[Any]:
+    """Return a merged list with the elements that `order` names in that order."""
 
-    def position(item: Any) -> int:
-        return indexes.get(_identity(item.get(key) if isinstance(item, dict) else item), len(order))
+    def identities(elements: list[Any]) -> list[Any]:
+        return [_identity(item.get(key) if isinstance(item, dict) else item) for item in elements]
 
-    return sorted(items, key=position)
+    ranks: dict[Any, int] = {}
+    for rank, identity in enumerate(identities(order)):
+        ranks.setdefault(identity, rank)
+    merged = dict(zip(list_order.numbered(identities(items)), items, strict=True))
+    known = set(identities(before)) if isinstance(before, list) else set()
+    stored = [each for each in merged if each[0] in known or each[0] not in ranks]
+    written = sorted((each for each in merged if each[0] in ranks), key=lambda each: ranks[each[0]])
+    return [merged[each] for each in list_order.new_first(stored, written)]

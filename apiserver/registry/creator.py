@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 import structlog
@@ -12,6 +11,7 @@ from apiserver import errors
 from apiserver.admission.plugin import CREATE, WriteAttributes, WriteGuard
 from apiserver.authn.user import User
 from apiserver.registry import allocation, system_fields
+from apiserver.registry.field_tracker import Recorder
 from apiserver.registry.system_fields import copy_of
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, commit
 from apiserver.storage.interface import KeyExists
@@ -38,27 +38,27 @@ class ObjectCreator:
             InvalidObject: the object violates the rules of its kind.
         """
         is_generated = not obj.metadata.name and bool(obj.metadata.generate_name)
+        record = self._steps.tracker.for_create(user, options, obj)
         for attempt in range(ATTEMPTS):
             new = copy_of(obj)
             if is_generated:
                 new.metadata.name = new.metadata.generate_name[:GENERATE_NAME_MAX] + self._steps.deps.new_suffix()
             try:
-                return await self.create_named(user, new, options)
+                return await self.create_named(user, new, options, record)
             except errors.ObjectExists:
                 if not is_generated or attempt == ATTEMPTS - 1:
                     raise
         raise AssertionError("unreachable")
 
-    async def create_named(
-        self, user: User, obj: Any, options: WriteOptions, *, managed_fields: Sequence[Any] = ()
-    ) -> WriteResult:
-        """Store a new object under its name, with the field owners of a server-side apply; raises as `create`."""
+    async def create_named(self, user: User, obj: Any, options: WriteOptions, record: Recorder) -> WriteResult:
+        """Store a new object under its name; raises as `create`."""
         steps, strategy = self._steps, self._steps.strategy
         if obj.metadata.resource_version:
             raise errors.BadRequest("metadata.resourceVersion", "must not be set on an object to be created")
-        system_fields.set_on_create(obj, uid=steps.deps.new_uid(), now=steps.now(), managed_fields=managed_fields)
+        system_fields.set_on_create(obj, uid=steps.deps.new_uid(), now=steps.now())
         strategy.prepare_create(obj)
         steps.complete(obj)
+        record(obj, None)
         write = WriteAttributes(steps.kind, CREATE, user, obj, dry_run=options.dry_run)
         await steps.admit(write)
         steps.raise_if_invalid(obj, steps.validate(obj) + strategy.validate_create(obj))

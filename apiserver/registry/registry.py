@@ -5,6 +5,7 @@
     creator.py        default -> admit -> validate -> write
     updater.py        the same for updates, each write guarded by the revision that was read
     applier.py        server-side apply: an update, or a create
+    field_tracker.py  records the manager of each write in `managedFields`
     deleter.py        remove, or mark while a grace period or finalizers hold the object
 
 gRPC and bytes are in `rpc/`, permissions in `authz/`, the rules of single kinds in `strategies/`.

@@ -83,6 +83,12 @@ class Strategy:
     keeps_status_on_create: ClassVar[bool] = False
     """Objects can be created with their status, as node agents register nodes."""
 
+    status_metadata: ClassVar[tuple[str, ...]] = ("labels", "annotations")
+    """The maps of the metadata that a write of the status can change."""
+
+    has_default_list_keys: ClassVar[bool] = False
+    """`default` can set fields by which list elements are identified, other than the protocol of a port."""
+
     conversion: ClassVar[StorageConversion | None] = None
     """Set for a kind that is stored as another kind."""
 
@@ -124,7 +130,7 @@ class Strategy:
         """Restore the fields that an update cannot change; metadata and status are restored already."""
 
     def prepare_status_update(self, new: Any, old: Any) -> None:
-        """Restore the fields that a status update cannot change; everything but the status is restored already."""
+        """Restore the fields that a status update cannot change; the spec is restored already."""
 
     def validate(self, obj: Any) -> list[FieldViolation]:
         """Return the violations of an object, without those of its metadata."""

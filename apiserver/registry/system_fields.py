@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from google.protobuf.timestamp_pb2 import Timestamp
+from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 
 def copy_of(message: Any) -> Any:
@@ -15,42 +16,35 @@ def copy_of(message: Any) -> Any:
     return copy
 
 
-def set_on_create(obj: Any, *, uid: str, now: Timestamp, managed_fields: Iterable[Any]) -> None:
-    """Set the identity and times of a new object, and drop the values that a client sent for them.
-
-    Args:
-        obj: the new object.
-        uid: its uid.
-        now: its creation time.
-        managed_fields: field owners, from a server-side apply; may belong to `obj`.
-    """
+def set_on_create(obj: Any, *, uid: str, now: Timestamp) -> None:
+    """Set the identity and times of a new object, and drop the values that a client sent for them."""
     metadata = obj.metadata
-    owners = [copy_of(entry) for entry in managed_fields]
     for name in ("deletion_timestamp", "deletion_grace_period_seconds", "self_link", "managed_fields"):
         metadata.ClearField(name)
-    if owners:
-        metadata.managed_fields.extend(owners)
     metadata.uid = uid
     metadata.generation = 1 if "spec" in obj.DESCRIPTOR.fields_by_name else 0
     metadata.creation_timestamp.CopyFrom(now)
 
 
-def restore_all_but_status(new: Any, old: Any) -> None:
-    """Restore everything except the status, for an update of the status."""
-    status = copy_of(new.status)
+def copy_maps(metadata: ObjectMeta, source: ObjectMeta, names: Iterable[str]) -> None:
+    """Replace labels or annotations with the same maps of `source`."""
+    for name in names:
+        metadata.ClearField(name)  # type: ignore[arg-type]
+        getattr(metadata, name).MergeFrom(getattr(source, name))
+
+
+def restore_all_but_status(new: Any, old: Any, kept_maps: Iterable[str] = ()) -> None:
+    """Restore everything except the status and the named maps of the metadata, for an update of the status."""
+    sent = copy_of(new)
     new.CopyFrom(old)
-    new.status.CopyFrom(status)
+    if sent.status != old.status:
+        new.status.CopyFrom(sent.status)
+    if sent.metadata != old.metadata:
+        copy_maps(new.metadata, sent.metadata, kept_maps)
 
 
-def restore_on_update(new: Any, old: Any, *, has_status: bool, keep_managed_fields: bool) -> None:
-    """Restore what an update cannot change: identity, times and the status.
-
-    Args:
-        new: the object to be written; changed in place.
-        old: the stored object.
-        has_status: whether the kind has a status.
-        keep_managed_fields: keep the field owners of `new`, because a server-side apply computed them.
-    """
+def restore_on_update(new: Any, old: Any, *, has_status: bool) -> None:
+    """Restore what an update cannot change in `new`: identity, times and the status."""
     metadata = new.metadata
     for name in ("creation_timestamp", "deletion_timestamp"):
         metadata.ClearField(name)
@@ -63,9 +57,6 @@ def restore_on_update(new: Any, old: Any, *, has_status: bool, keep_managed_fiel
     metadata.generate_name = old.metadata.generate_name
     metadata.ClearField("resource_version")
     metadata.ClearField("self_link")
-    if not keep_managed_fields:
-        metadata.ClearField("managed_fields")
-        metadata.managed_fields.MergeFrom(old.metadata.managed_fields)
     if has_status:
         new.ClearField("status")
         if old.HasField("status"):

@@ -13,9 +13,10 @@ from steersman.rules.validation import meta, quantities
 
 from apiserver import errors
 from apiserver.admission.plugin import STATUS, UPDATE, WriteAttributes, WriteGuard
-from apiserver.apply.merge import record_update
+from apiserver.apply import managers
 from apiserver.authn.user import User
 from apiserver.registry import finalization, system_fields
+from apiserver.registry.field_tracker import Recorder, settle_entries
 from apiserver.registry.system_fields import copy_of
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, added_violations, commit
 from apiserver.storage.interface import CreateKey, KeyChanged, KeyExists, Stored
@@ -30,23 +31,23 @@ class UpdateKind:
     """The part of an object that an update changes, and on whose behalf.
 
     Attributes:
-        status: the status changes and everything else stays; otherwise the reverse.
-        server_side_apply: the change has computed `managed_fields` itself.
+        status: the status changes and the spec stays; otherwise the reverse.
+        subresource: the subresource, for `managedFields`.
         internal: a change by the apiserver: spec and status may change together, immutable fields too.
-        is_complete: the change sets no quantities and no fields that need defaults or warnings.
+        is_complete: the change sets no quantities, and no fields that need defaults, warnings or an owner.
         is_prepared: the change may set the fields that the strategy restores in other updates.
     """
 
     status: bool = False
-    server_side_apply: bool = False
+    subresource: str = ""
     internal: bool = False
     is_complete: bool = False
     is_prepared: bool = False
 
 
 SPEC_UPDATE = UpdateKind()
-STATUS_UPDATE = UpdateKind(status=True)
-SERVER_SIDE_APPLY = UpdateKind(server_side_apply=True)
+STATUS_UPDATE = UpdateKind(status=True, subresource="status")
+SCALE_UPDATE = UpdateKind(subresource="scale")
 INTERNAL_UPDATE = UpdateKind(internal=True)
 BINDING = UpdateKind(internal=True, is_complete=True)
 
@@ -71,16 +72,22 @@ class ObjectUpdater:
             new = copy_of(obj)
             if not new.metadata.uid:
                 new.metadata.uid = old.metadata.uid
+            if not new.metadata.resource_version:
+                # They may be outdated, or belong to another object.
+                new.metadata.ClearField("managed_fields")
             return new
 
         return await self.modify_matching(user, obj, change, options, SPEC_UPDATE)
 
     async def update_status(self, user: User, obj: Any, options: WriteOptions) -> WriteResult:
-        """Replace an object's status and nothing else; raises as `update`."""
+        """Replace an object's status, and the metadata that its kind writes with it; raises as `update`."""
+        # Clients may send a name and a status alone, which must not remove labels.
+        was_read = obj.metadata.resource_version and obj.metadata.HasField("creation_timestamp")
 
-        async def change(old: Any) -> Any:
-            new = copy_of(old)
+        async def change(new: Any) -> Any:
             new.status.CopyFrom(obj.status)
+            if was_read:
+                system_fields.copy_maps(new.metadata, obj.metadata, self._steps.strategy.status_metadata)
             return new
 
         return await self.modify_matching(user, obj, change, options, STATUS_UPDATE)
@@ -112,6 +119,7 @@ class ObjectUpdater:
         resource_version: str = "",
         uid: str = "",
         update_kind: UpdateKind = SPEC_UPDATE,
+        record: Recorder | None = None,
     ) -> WriteResult:
         """Apply a change to an object, again after each conflict with another writer.
 
@@ -119,11 +127,13 @@ class ObjectUpdater:
             user: the writer.
             namespace: namespace of the object.
             name: name of the object.
-            change: makes the new object from a copy of the stored one; may be called several times.
+            change: makes the new object from a copy of the stored one; may be called several times. The copy has its
+                resource version, and another one in the new object is a conflict.
             options: write options.
             resource_version: the resource version that the object must have; empty: any.
             uid: the uid that the object must have; empty: any.
             update_kind: which part of the object changes.
+            record: records an apply in `managedFields`; None: the write is recorded as an update.
 
         Raises:
             ObjectNotFound: the object does not exist.
@@ -141,8 +151,8 @@ class ObjectUpdater:
                 current, is_cached = await steps.reader.get(namespace, name), False
             try:
                 old = self._decode_expected(current, name, resource_version, uid)
-                new = await change(copy_of(old))
-                outcome = await self._modify_once(user, current, old, new, options, update_kind)
+                new = await self._changed(old, current.revision, change)
+                outcome = await self._modify_once(user, current, old, new, options, update_kind, record)
             except (errors.StorageUnavailable, errors.StorageFull, errors.WebhookUnavailable):
                 # The write may have been applied, or has waited for a webhook already. Do not retry.
                 raise
@@ -169,33 +179,48 @@ class ObjectUpdater:
 
     def _decode_expected(self, stored: Stored, name: str, resource_version: str, uid: str) -> Any:
         """Decode an object, and check that it is the one that the writer means."""
-        if resource_version and str(stored.revision) != resource_version:
-            why = f"it is at resource version {stored.revision}, the write was made for {resource_version}"
-            raise errors.Conflict(self._steps.resource, name, why)
+        self._check_version(name, stored.revision, resource_version)
         obj: Any = self._steps.kind.message.FromString(stored.value)
         if uid and obj.metadata.uid != uid:
             raise errors.Conflict(self._steps.resource, name, f"its uid is {obj.metadata.uid}, not {uid}")
         return obj
 
+    def _check_version(self, name: str, revision: int, expected: str) -> None:
+        if expected and expected != str(revision):
+            why = f"it is at resource version {revision}, the write was made for {expected}"
+            raise errors.Conflict(self._steps.resource, name, why)
+
+    async def _changed(self, old: Any, revision: int, change: Change) -> Any:
+        given = copy_of(old)
+        given.metadata.resource_version = str(revision)
+        new = await change(given)
+        self._check_version(old.metadata.name, revision, new.metadata.resource_version)
+        new.metadata.ClearField("resource_version")
+        return new
+
     async def _modify_once(
-        self, user: User, stored: Stored, old: Any, new: Any, options: WriteOptions, update_kind: UpdateKind
+        self,
+        user: User,
+        stored: Stored,
+        old: Any,
+        new: Any,
+        options: WriteOptions,
+        update_kind: UpdateKind,
+        record: Recorder | None,
     ) -> WriteResult | KeyChanged:
         steps, strategy = self._steps, self._steps.strategy
+        is_apply = record is not None
+        if record is None and not update_kind.is_complete:
+            record = steps.tracker.for_update(user, options, update_kind.subresource, new, old)
+        self._prepare(old, new, update_kind)
+        if record is not None:
+            record(new, old)
         write = await self._check(user, old, new, update_kind, dry_run=options.dry_run)
-        if not update_kind.server_side_apply and old.metadata.managed_fields:
-            record_update(
-                new,
-                old,
-                options.field_manager or user.name,
-                api_version=steps.kind.api_version,
-                subresource="status" if update_kind.status else "",
-                now=steps.now(),
-            )
         if not update_kind.status and strategy.bumps_generation(new, old):
             new.metadata.generation = old.metadata.generation + 1
         has_warnings = not update_kind.status and not update_kind.is_complete
         warnings = [*write.warnings, *(strategy.warnings(new) if has_warnings else [])]
-        if new == old:
+        if new == old or (is_apply and _differ_only_in_times(new, old)):
             return WriteResult(old, stored.revision, warnings)
         if finalization.can_be_removed(new):
             # The update took away the last finalizer.
@@ -212,29 +237,29 @@ class ObjectUpdater:
         )
         return WriteResult(new, outcome, warnings)
 
-    async def _check(
-        self, user: User, old: Any, new: Any, update_kind: UpdateKind, *, dry_run: bool
-    ) -> WriteAttributes:
-        """Default, admit and validate the new object."""
+    def _prepare(self, old: Any, new: Any, update_kind: UpdateKind) -> None:
+        """Set the defaults of the new object, and restore the fields that this update cannot change."""
         steps, strategy = self._steps, self._steps.strategy
         if not update_kind.is_complete and steps.canonicalize_quantities(new, old):
             # Otherwise a value that was stored in another form would count as changed.
             quantities.canonicalize(old)
         if update_kind.status:
-            system_fields.restore_all_but_status(new, old)
+            system_fields.restore_all_but_status(new, old, strategy.status_metadata)
             strategy.prepare_status_update(new, old)
-        else:
-            if not update_kind.internal:
-                system_fields.restore_on_update(
-                    new,
-                    old,
-                    has_status=steps.kind.has_status,
-                    keep_managed_fields=update_kind.server_side_apply,
-                )
-            if not update_kind.is_complete:
-                strategy.default(new)
-            if not update_kind.is_prepared:
-                strategy.prepare_update(new, old)
+            return
+        if not update_kind.internal:
+            system_fields.restore_on_update(new, old, has_status=steps.kind.has_status)
+            settle_entries(new, old)
+        if not update_kind.is_complete:
+            strategy.default(new)
+        if not update_kind.is_prepared:
+            strategy.prepare_update(new, old)
+
+    async def _check(
+        self, user: User, old: Any, new: Any, update_kind: UpdateKind, *, dry_run: bool
+    ) -> WriteAttributes:
+        """Admit and validate the new object."""
+        steps, strategy = self._steps, self._steps.strategy
         operation = STATUS if update_kind.status else UPDATE
         write = WriteAttributes(steps.kind, operation, user, new, copy_of(old), dry_run=dry_run)
         await steps.admit(write)
@@ -249,6 +274,8 @@ class ObjectUpdater:
         steps, strategy = self._steps, self._steps.strategy
         violations = meta.validate_update(new.metadata, old.metadata)
         if update_kind.status:
+            if any(getattr(new.metadata, name) != getattr(old.metadata, name) for name in strategy.status_metadata):
+                violations += steps.validate(new)
             violations += strategy.validate_status_update(new, old)
         elif not update_kind.internal:
             violations += steps.validate(new) + strategy.validate_update(new, old)
@@ -276,3 +303,10 @@ class ObjectUpdater:
             return error
         except KeyExists as error:
             raise steps.already_exists(new, error.key) from error
+
+
+def _differ_only_in_times(new: Any, old: Any) -> bool:
+    """Return whether an apply has changed nothing but its time, as when a webhook has taken its change back."""
+    compared = copy_of(new)
+    managers.copy_times(compared.metadata, old.metadata)
+    return bool(compared == old)

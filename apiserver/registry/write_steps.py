@@ -16,8 +16,11 @@ from steersman.rules.validation import meta, quantities
 from apiserver import errors
 from apiserver.admission.chain import AdmissionChain
 from apiserver.admission.plugin import WriteGuard
+from apiserver.apply import managers
 from apiserver.registry import allocation
 from apiserver.registry.allocation import Allocator
+from apiserver.registry.autoscalers import Autoscalers
+from apiserver.registry.field_tracker import FieldTracker
 from apiserver.registry.reader import ObjectReader
 from apiserver.registry.spec_cache import SpecCache
 from apiserver.registry.strategy import Strategy
@@ -42,6 +45,7 @@ class RegistryDeps:
     allocator: Allocator
     freshness: RevisionReader
     admission: AdmissionChain = field(default_factory=AdmissionChain)
+    autoscalers: Autoscalers = field(default_factory=Autoscalers)
 
 
 @dataclass
@@ -79,6 +83,7 @@ class WriteSteps:
         self.reader = reader
         self.deps = deps
         self.admit = deps.admission.admit
+        self.tracker = FieldTracker(kind, self.now, shares_specs=strategy.shares_specs)
         self._completed = SpecCache[Any]()
 
     def now(self) -> Timestamp:
@@ -172,6 +177,10 @@ class WriteSteps:
         """
         obj.metadata.ClearField("resource_version")
         data: bytes = obj.SerializeToString()
+        if len(data) > OBJECT_BYTES_MAX:
+            # An object that fits is stored, even if the names of its fields do not fit a second time.
+            managers.drop_updates(obj.metadata)
+            data = obj.SerializeToString()
         if len(data) > OBJECT_BYTES_MAX:
             text = f"the object takes {len(data)} bytes, at most {OBJECT_BYTES_MAX} are stored"
             raise errors.InvalidObject(self.resource, obj.metadata.name, [FieldViolation("", text)])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import grpc
@@ -76,6 +77,6 @@ class CertificateHandlers:
             request.options,
             resource_version=metadata.resource_version,
             uid=metadata.uid,
-            update_kind=INTERNAL_UPDATE,
+            update_kind=replace(INTERNAL_UPDATE, subresource="approval"),
         )
         return written.response()

@@ -14,7 +14,7 @@ from apiserver.registry.updater import UpdateKind
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.strategies.namespace import finalizer_violations
 
-_FINALIZE = UpdateKind(internal=True, is_prepared=True)
+_FINALIZE = UpdateKind(internal=True, is_prepared=True, subresource="finalize")
 
 
 class NamespaceHandlers:

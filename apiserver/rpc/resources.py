@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Iterable
 from typing import Any
 
 import grpc
@@ -12,8 +12,6 @@ from steersman import selectors
 from steersman.errors import WARNING_KEY
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.requests_pb2 import (
-    IGNORE,
-    STRICT,
     DeleteCollectionRequest,
     DeleteRequest,
     GetRequest,
@@ -21,20 +19,16 @@ from steersman.meta.v1.requests_pb2 import (
     PatchRequest,
     WatchRequest,
 )
-from steersman.rules.defaults.pod import pod as fill_in
 
 from apiserver import errors
 from apiserver.authn.user import User
-from apiserver.authz.attributes import Attributes
-from apiserver.patch import patches
 from apiserver.registry.registry import Registry
-from apiserver.registry.updater import INTERNAL_UPDATE, SPEC_UPDATE, STATUS_UPDATE
 from apiserver.registry.write_steps import WriteResult
 from apiserver.rpc.continuation import Continuation, decode, encode
 from apiserver.rpc.errors import shortened, status_of
+from apiserver.rpc.patches import Patcher
 from apiserver.rpc.pipeline import RequestPipeline
-from apiserver.rpc.pods.subresources import PARTS, CopyPart, with_part
-from apiserver.rpc.scale import ScaleHandlers, fields_of, scale_of, with_scale
+from apiserver.rpc.scale import ScaleHandlers, fields_of
 from apiserver.storage.interface import Compacted, Stored
 from apiserver.watchcache import encoding
 from apiserver.watchcache.cache import watch_messages
@@ -74,6 +68,7 @@ class ResourceHandlers:
     def __init__(self, registry: Registry, pipeline: RequestPipeline) -> None:
         self._registry = registry
         self._pipeline = pipeline
+        self._patcher = Patcher(registry, pipeline)
 
     def methods(self) -> dict[str, grpc.RpcMethodHandler[Any, Any]]:
         """Return the handlers by rpc name."""
@@ -237,55 +232,11 @@ class ResourceHandlers:
 
     async def apply(self, user: User, request: Any, context: Any) -> bytes:
         """Apply."""
-        kind, metadata = self._registry.kind, request.object.metadata
-
-        def may_create() -> None:
-            attributes = Attributes("create", kind.plural, kind.group, namespace=metadata.namespace)
-            self._pipeline.authorizer.authorize(user, attributes)
-
-        written = await self._registry.apply(user, request.object, request.options, may_create=may_create)
-        return self._respond(written, context)
+        return self._respond(await self._patcher.apply(user, request), context)
 
     async def patch(self, user: User, request: PatchRequest, context: Any) -> bytes:
         """Patch."""
-        _check_subresource(self._registry, request.subresource)
-        duplicates: list[str] = []
-        document = patches.parse(request.patch, duplicates.append)
-        validation = request.options.field_validation
-        if duplicates and validation == STRICT:
-            raise errors.BadRequest("patch", duplicates[0])
-        warnings: list[str] = []
-        scale = fields_of(self._registry) if request.subresource == "scale" else None
-        part = _parts(self._registry).get(request.subresource)
-        kinds = {"": SPEC_UPDATE, "scale": SPEC_UPDATE, "status": STATUS_UPDATE}
-
-        async def change(old: Any) -> Any:
-            warnings[:] = duplicates
-            patched = await patches.apply_patch(
-                scale_of(old, 0, scale) if scale is not None else old,
-                document,
-                request.type,
-                strict=validation == STRICT,
-                warn=warnings.append,
-                pause=yield_to_others,
-            )
-            if part is not None:
-                fill_in(patched.spec)
-                return with_part(old, patched, part)
-            return with_scale(old, patched, scale) if scale is not None else patched
-
-        written = await self._registry.modify(
-            user,
-            request.namespace,
-            request.name,
-            change,
-            request.options,
-            resource_version=patches.expected_version(document),
-            update_kind=kinds.get(request.subresource, INTERNAL_UPDATE),
-        )
-        if validation != IGNORE:
-            written.warnings[:0] = warnings
-        return self._respond(written, context)
+        return self._respond(await self._patcher.patch(user, request), context)
 
     async def delete(self, user: User, request: DeleteRequest, context: Any) -> bytes:
         """Delete."""
@@ -350,22 +301,3 @@ def methods_of(registry: Registry, pipeline: RequestPipeline) -> dict[str, grpc.
     if scale is not None:
         methods |= ScaleHandlers(registry, pipeline, scale).methods()
     return methods
-
-
-def _parts(registry: Registry) -> Mapping[str, CopyPart]:
-    """Return the parts of an object that only a subresource changes."""
-    return PARTS if registry.resource == "pods" else {}
-
-
-def _check_subresource(registry: Registry, name: str) -> None:
-    """Check the subresource of a patch.
-
-    Raises:
-        BadRequest: objects of this kind do not have it.
-    """
-    supported = {"": True, "status": registry.kind.has_status, "scale": fields_of(registry) is not None}
-    supported |= dict.fromkeys(_parts(registry), True)
-    if not supported.get(name):
-        names = ", ".join(each for each, is_supported in supported.items() if is_supported and each)
-        text = f"{registry.resource} have no subresource {name!r}; supported: {names or 'none'}"
-        raise errors.BadRequest("subresource", text)

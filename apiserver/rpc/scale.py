@@ -15,6 +15,7 @@ from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.strategy import ScaleFields
+from apiserver.registry.updater import SCALE_UPDATE
 from apiserver.registry.write_steps import WriteResult
 from apiserver.rpc.pipeline import RequestPipeline
 
@@ -86,7 +87,14 @@ class ScaleHandlers:
             return old
 
         return await self._registry.modify(
-            user, identity.namespace, identity.name, change, options, resource_version=resource_version, uid=uid
+            user,
+            identity.namespace,
+            identity.name,
+            change,
+            options,
+            resource_version=resource_version,
+            uid=uid,
+            update_kind=SCALE_UPDATE,
         )
 
 

@@ -16,6 +16,7 @@ class CSINodeStrategy(Strategy):
     """Validation."""
 
     message = CSINode
+    status_metadata = ()
 
     @override
     def validate(self, obj: Any) -> list[FieldViolation]:

@@ -17,6 +17,7 @@ class DeploymentStrategy(Strategy):
     """Defaults and validation."""
 
     message = Deployment
+    status_metadata = ("annotations",)
 
     @override
     def default(self, obj: Any) -> None:

@@ -18,6 +18,7 @@ class PodCertificateRequestStrategy(Strategy):
     """Requests are immutable, and so are their answers."""
 
     message = PodCertificateRequest
+    status_metadata = ()
     fields: ClassVar = {
         "spec.signerName": lambda request: str(request.spec.signer_name),
         "spec.podName": lambda request: str(request.spec.pod_name),

@@ -20,6 +20,7 @@ class ValidatingAdmissionPolicyStrategy(Strategy):
     """Defaults and validation."""
 
     message = ValidatingAdmissionPolicy
+    status_metadata = ()
 
     @override
     def cache_data(self, obj: Any) -> Any:

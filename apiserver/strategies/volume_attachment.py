@@ -17,6 +17,7 @@ class VolumeAttachmentStrategy(Strategy):
     """The spec is immutable."""
 
     message = VolumeAttachment
+    status_metadata = ()
 
     @override
     def validate(self, obj: Any) -> list[FieldViolation]:

@@ -16,6 +16,7 @@ class VolumeSnapshotStrategy(Strategy):
     """Validation."""
 
     message = VolumeSnapshot
+    status_metadata = ()
 
     @override
     def validate(self, obj: Any) -> list[FieldViolation]:

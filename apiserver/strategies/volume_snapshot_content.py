@@ -16,6 +16,7 @@ class VolumeSnapshotContentStrategy(Strategy):
     """Validation."""
 
     message = VolumeSnapshotContent
+    status_metadata = ()
 
     @override
     def validate(self, obj: Any) -> list[FieldViolation]:

@@ -42,6 +42,16 @@ def patch_json(patch: PatchLike) -> bytes:
     return patch.encode() if isinstance(patch, str) else json.dumps(patch, default=_json_of).encode()
 
 
+def applied_part(obj: Message, subresource: str) -> dict[str, Any]:
+    """Return the manifest that applies the status or the scale of an object."""
+    from steersman.manifests import codec
+
+    data = codec.encode(obj)
+    if subresource != "scale":
+        return data
+    return {"metadata": data.get("metadata"), "spec": {"replicas": data.get("spec", {}).get("replicas")}}
+
+
 def _json_of(value: Any) -> Any:
     from steersman.manifests import codec
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import builtins
 import inspect
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import aclosing, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar, cast
@@ -18,7 +18,7 @@ import grpc
 from google.protobuf.message import Message
 
 from steersman import deprecated, errors, kinds
-from steersman.arguments import PatchLike, SelectorLike, patch_json, selector_text
+from steersman.arguments import PatchLike, SelectorLike, applied_part, patch_json, selector_text
 from steersman.autoscaling.v1.scale_pb2 import Scale, ScaleWriteRequest
 from steersman.clock import current_clock
 from steersman.meta.v1.options_pb2 import DeleteOptions, Preconditions
@@ -314,36 +314,90 @@ class ResourceClient(Generic[M]):
                     raise
         raise AssertionError("the last attempt returns or raises")
 
-    async def create(self, obj: M, *, field_manager: str = "", dry_run: bool = False) -> M:
-        """Store a new object and return it as stored.
+    async def create(self, obj: M, *, field_manager: str = "", dry_run: bool = False, declarative: bool = False) -> M:
+        """Store a new object and return it as stored. With `declarative`, it counts as the manager's first apply.
 
         Raises:
             AlreadyExists: an object with this name exists.
             Invalid: the object is invalid; `violations` has the fields.
         """
-        return await self._write("Create", obj, WriteOptions(field_manager=field_manager, dry_run=dry_run))
+        options = WriteOptions(field_manager=field_manager, dry_run=dry_run, declarative=declarative)
+        return await self._write("Create", obj, options)
 
-    async def update(self, obj: M, *, field_manager: str = "", dry_run: bool = False) -> M:
-        """Replace the object (but not its status).
+    async def update(self, obj: M, *, field_manager: str = "", dry_run: bool = False, declarative: bool = False) -> M:
+        """Replace the object (but not its status). With `declarative`, the changes count as applied by the manager.
 
         Raises:
             Conflict: `metadata.resource_version` is set and is not the current one.
             NotFound: the object does not exist.
         """
-        return await self._write("Update", obj, WriteOptions(field_manager=field_manager, dry_run=dry_run))
+        options = WriteOptions(field_manager=field_manager, dry_run=dry_run, declarative=declarative)
+        return await self._write("Update", obj, options)
 
     async def update_status(self, obj: M, *, field_manager: str = "", dry_run: bool = False) -> M:
-        """Replace only the object's status. Raises the same errors as `update`."""
+        """Replace the object's status. Raises the same errors as `update`.
+
+        Most built-in kinds also take the labels and annotations of an object that was read, with its version.
+        """
         return await self._write("UpdateStatus", obj, WriteOptions(field_manager=field_manager, dry_run=dry_run))
 
-    async def apply(self, obj: M, *, field_manager: str, force: bool = False, dry_run: bool = False) -> M:
+    async def apply(
+        self,
+        obj: M | Mapping[str, Any],
+        *,
+        field_manager: str,
+        force: bool = False,
+        dry_run: bool = False,
+        subresource: str = "",
+        declarative: bool = False,
+        field_validation: FieldValidation = STRICT,
+    ) -> M:
         """Set and own the given fields; create the object if it does not exist. Idempotent.
 
+        Fields that the manager applied before and no longer does are removed.
+
+        Args:
+            obj: the fields, as a message or as a manifest. Only a manifest can say False, 0, "", [] and None.
+            field_manager: the owner of the fields.
+            force: take fields over from other managers.
+            dry_run: validate the request without changing anything.
+            subresource: "status" applies the status; "scale" applies `spec.replicas`.
+            declarative: the manifest describes the whole object and wins over updates, as in `steer apply`.
+            field_validation: STRICT refuses unknown fields of a manifest; WARN and IGNORE drop them.
+
         Raises:
-            Conflict: another manager applied a different value, and `force` is not set.
+            Conflict: another manager owns a field that would change, and `force` is not set.
+            Unsupported: the apiserver is too old for manifests and subresources.
         """
-        options = WriteOptions(field_manager=field_manager, force=force, dry_run=dry_run)
-        return await self._write("Apply", obj, options, idempotent=True)
+        options = WriteOptions(
+            field_manager=field_manager,
+            force=force,
+            dry_run=dry_run,
+            declarative=declarative,
+            field_validation=field_validation,
+        )
+        if isinstance(obj, Mapping):
+            return await self._apply_manifest(obj, subresource, options)
+        if not subresource:
+            return await self._write("Apply", obj, options, idempotent=True)
+        self._check_kind(obj)
+        return await self._apply_manifest(applied_part(obj, subresource), subresource, options)
+
+    async def _apply_manifest(self, manifest: Mapping[str, Any], subresource: str, options: WriteOptions) -> M:
+        metadata = manifest.get("metadata") or {}
+        request = PatchRequest(
+            **self._place(metadata.get("name") or "", metadata.get("namespace") or ""),
+            manifest=patch_json(manifest),
+            subresource=subresource,
+            options=options,
+        )
+        try:
+            return cast(M, await self._call("Patch", request, self.kind.message, idempotent=True))
+        except errors.Invalid as error:
+            # An apiserver that does not know `manifest` misses the patch.
+            if error.facts.get("field") != "patch":
+                raise
+            raise errors.Unsupported("this apiserver applies only messages: upgrade the cluster") from None
 
     async def patch(
         self,
@@ -356,6 +410,7 @@ class ResourceClient(Generic[M]):
         field_manager: str = "",
         dry_run: bool = False,
         field_validation: FieldValidation = STRICT,
+        declarative: bool = False,
     ) -> M:
         """Patch the object with a dictionary or JSON, which have the field names of manifests.
 
@@ -368,6 +423,7 @@ class ResourceClient(Generic[M]):
             field_manager: the writer's name, for field ownership.
             dry_run: validate the request without changing anything.
             field_validation: STRICT refuses unknown fields; WARN and IGNORE drop them.
+            declarative: the changes count as applied by the manager, whose next apply can remove them.
 
         Raises:
             NotFound: the object does not exist.
@@ -378,7 +434,9 @@ class ResourceClient(Generic[M]):
             type=type,
             patch=patch_json(patch),
             subresource=subresource,
-            options=WriteOptions(field_manager=field_manager, dry_run=dry_run, field_validation=field_validation),
+            options=WriteOptions(
+                field_manager=field_manager, dry_run=dry_run, field_validation=field_validation, declarative=declarative
+            ),
         )
         return cast(M, await self._call("Patch", request, self.kind.message))
 

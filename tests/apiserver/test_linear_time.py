@@ -18,8 +18,10 @@ from steersman.meta.v1 import JSON_PATCH, STRATEGIC_MERGE
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
+from apiserver.apply import manifest
 from apiserver.authn.user import MASTERS, User
 from apiserver.patch import patches
+from apiserver.registry.applier import ApplyRequest
 from apiserver.registry.registry import Registry
 from apiserver.rpc.resources import yield_to_others
 from tests.apiserver.objects import pod
@@ -115,14 +117,22 @@ class Writes:
         await self._registry.update_status(WRITER, obj, OPTIONS)
 
     async def apply(self, obj: Any) -> None:
-        await self._registry.apply(WRITER, obj, OPTIONS)
+        await self._registry.apply(
+            ApplyRequest(WRITER, obj.metadata.namespace, obj.metadata.name, manifest.of_message(obj), OPTIONS)
+        )
 
     async def patch(self, obj: Any) -> None:
         document = codec.encode(obj)
 
         async def change(old: Any) -> Any:
             return await patches.apply_patch(
-                old, document, STRATEGIC_MERGE, strict=False, warn=lambda _: None, pause=yield_to_others
+                old,
+                document,
+                STRATEGIC_MERGE,
+                kind=self._registry.kind,
+                strict=False,
+                warn=lambda _: None,
+                pause=yield_to_others,
             )
 
         await self._registry.modify(WRITER, obj.metadata.namespace, obj.metadata.name, change, OPTIONS)
@@ -142,7 +152,9 @@ async def test_a_long_patch_does_not_block_other_requests() -> None:
     other = asyncio.create_task(take_turns())
     await asyncio.sleep(0)
     before = turns
-    patching = patches.apply_patch(pod(), document, JSON_PATCH, strict=True, warn=lambda _: None, pause=yield_to_others)
+    patching = patches.apply_patch(
+        pod(), document, JSON_PATCH, kind=kinds.of(pod()), strict=True, warn=lambda _: None, pause=yield_to_others
+    )
     assert (await patching).metadata.labels["a"] == "b"
     other.cancel()
     assert turns - before >= 50

@@ -74,11 +74,11 @@ async def test_an_object_that_was_read_can_be_applied_again(api: Api) -> None:
     assert again.status.replicas == 3
 
 
-async def test_the_record_of_owners_is_not_a_writers_to_make(api: Api) -> None:
+async def test_a_malformed_record_of_owners_is_not_stored(api: Api) -> None:
     made = await api.configmaps.create(config_map(a="1"))
     made.metadata.managed_fields.add(manager="m", operation="Update").fields_v1.raw = b"[1]"
     changed = await api.configmaps.update(made)
-    assert not changed.metadata.managed_fields
+    assert [entry.manager for entry in changed.metadata.managed_fields] == ["admin"]
     assert (await api.configmaps.patch("c", b'{"data":{"b":"2"}}')).data["b"] == "2"
 
 

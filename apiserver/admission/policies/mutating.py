@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from steersman.cel.errors import EvaluationError
+from steersman.kinds import Kind
 from steersman.manifests import codec
 from steersman.meta.v1 import requests_pb2
 from steersman.rules.admission.binding import Binding
@@ -20,8 +21,8 @@ from apiserver.admission.plugin import CONNECT, DELETE, WriteAttributes
 from apiserver.admission.policies import parameters
 from apiserver.admission.policies.index import PolicyIndex
 from apiserver.admission.reviewed_requests import OPERATIONS, decider, reviewed_request, subresource_of
-from apiserver.apply import fieldset
-from apiserver.apply.merge import merge_fields
+from apiserver.apply import fieldset, schema
+from apiserver.apply.merge import merged, overwritten
 from apiserver.authz.authorizer import Authorizer
 from apiserver.patch import patches
 from apiserver.registry.registry import Registry
@@ -84,12 +85,12 @@ class MutatingPolicies(Mutator):
             if not policy.applies(request, decide, found):
                 continue
             for index in range(policy.count):
-                await _apply(write.obj, policy.mutation(index, request, decide, found))
+                await _apply(write.obj, write.kind, policy.mutation(index, request, decide, found))
                 # The next one sees the changed object.
                 request = reviewed_request(write, self._namespaces)
 
 
-async def _apply(obj: Any, mutation: Mutation) -> None:
+async def _apply(obj: Any, kind: Kind, mutation: Mutation) -> None:
     """Change an object.
 
     Raises:
@@ -97,19 +98,22 @@ async def _apply(obj: Any, mutation: Mutation) -> None:
     """
     if mutation.patch_type == JSON_PATCH:
         changed = await patches.apply_patch(
-            obj, mutation.data, requests_pb2.JSON_PATCH, strict=True, warn=lambda text: None, pause=_no_pause
+            obj, mutation.data, requests_pb2.JSON_PATCH, kind=kind, strict=True, warn=lambda text: None, pause=_no_pause
         )
         obj.CopyFrom(changed)
         return
     try:
-        applied = codec.decode(type(obj), mutation.data)
+        codec.decode(type(obj), mutation.data)
     except codec.DecodeError as error:
         raise errors.BadRequest("applyConfiguration", str(error)) from error
-    field = fieldset.overwritten(obj, applied)
+    stored, topology = codec.encode(obj), schema.of_object(obj.DESCRIPTOR)
+    field = overwritten(stored, mutation.data, topology)
     if field is not None:
-        why = f"{field} can only be replaced as a whole, which loses what others have set: use a JSONPatch"
+        why = (
+            f"{fieldset.show(field)} can only be replaced as a whole, which loses what others have set: use a JSONPatch"
+        )
         raise errors.BadRequest("applyConfiguration", why)
-    merge_fields(obj, applied)
+    obj.CopyFrom(codec.decode(type(obj), merged(stored, mutation.data, topology)))
 
 
 async def _no_pause() -> None:

@@ -187,6 +187,7 @@ async def _patched(write: WriteAttributes, patch: list[Any]) -> Any:
         write.obj,
         document,
         JSON_PATCH,
+        kind=write.kind,
         strict=False,
         warn=write.warnings.append,
         pause=partial(asyncio.sleep, 0),

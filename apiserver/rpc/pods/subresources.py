@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 import grpc
@@ -64,20 +65,20 @@ class PodPartHandlers:
 
     async def update_ephemeral_containers(self, user: User, request: PodWriteRequest, context: Any) -> bytes:
         """Pods/UpdateEphemeralContainers."""
-        return await self._change(user, request, PARTS["ephemeralcontainers"])
+        return await self._change(user, request, "ephemeralcontainers")
 
     async def resize(self, user: User, request: PodWriteRequest, context: Any) -> bytes:
         """Pods/Resize."""
-        return await self._change(user, request, PARTS["resize"])
+        return await self._change(user, request, "resize")
 
-    async def _change(self, user: User, request: PodWriteRequest, copy_part: CopyPart) -> bytes:
+    async def _change(self, user: User, request: PodWriteRequest, subresource: str) -> bytes:
         metadata = request.object.metadata
         requested = Pod()
         requested.CopyFrom(request.object)
         fill_in(requested.spec)
 
         async def change(old: Any) -> Any:
-            return with_part(old, requested, copy_part)
+            return with_part(old, requested, PARTS[subresource])
 
         written = await self._pods.modify(
             user,
@@ -87,6 +88,6 @@ class PodPartHandlers:
             request.options,
             resource_version=metadata.resource_version,
             uid=metadata.uid,
-            update_kind=INTERNAL_UPDATE,
+            update_kind=replace(INTERNAL_UPDATE, subresource=subresource),
         )
         return written.response()

@@ -51,12 +51,14 @@ class Manifest:
         place: its first line.
         document: the document that contains it.
         path: its path in the document.
+        data: its plain form, with the zeros and nulls that `obj` cannot hold; None if the file has none.
     """
 
     obj: Any
     place: Place
     document: text.Document | None = field(default=None, repr=False, compare=False)
     path: codec.Path = ()
+    data: Any = field(default=None, repr=False, compare=False)
 
     def place_of(self, name: str) -> Place:
         """Return the position of a field named as in errors, "spec.containers[0].image", or of its closest parent."""
@@ -84,7 +86,7 @@ class _Item(NamedTuple):
             found.problems += problems
             found.rejected.append((self, problems))
         else:
-            found.manifests.append(Manifest(obj, self.place(self.path), self.document, self.path))
+            found.manifests.append(Manifest(obj, self.place(self.path), self.document, self.path, self.data))
 
     def place(self, path: codec.Path) -> Place:
         """Return the position of a path in the document."""
