@@ -49,6 +49,8 @@ def describe_api_error(error: errors.ApiError) -> tuple[str, int]:
     if isinstance(error, errors.Invalid) and len(error.violations) > 1:
         head = error.message.partition(":")[0]
         return "\n".join([f"{head}:", *(f"  {violation}" for violation in error.violations)]), FAILED
+    if error.reason == "FIELDS_OWNED":
+        return f"{error.message}; --force-conflicts takes the fields", FAILED
     return error.message, FAILED
 
 

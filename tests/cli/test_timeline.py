@@ -165,7 +165,7 @@ def test_the_command(cluster: Cluster, namespace: str) -> None:
     async def change(api: Api) -> None:
         found = await api.pods.get("p", namespace=namespace)
         found.status.phase = "Running"
-        await api.pods.update_status(found)
+        await api.pods.update_status(found, field_manager="system:node:n1")
 
     cluster.do(change)
     said = cluster.steer("timeline", "pod/p", "-n", namespace).splitlines()

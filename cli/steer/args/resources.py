@@ -30,6 +30,7 @@ class Target:
         namespace: the namespace; empty for cluster-scoped kinds.
         manifest: the object as given in a manifest; None if it was selected otherwise.
         found: the object as returned by a list; None if it was not listed.
+        data: the manifest as plain data; None if there is only its message.
     """
 
     kind: kinds.Kind
@@ -37,6 +38,7 @@ class Target:
     namespace: str
     manifest: Any = None
     found: Any = None
+    data: Any = None
 
     def __str__(self) -> str:
         group = f".{self.kind.group}" if self.kind.group else ""
@@ -155,7 +157,7 @@ def read_manifests(
         obj = manifest.obj
         kind = kinds.of(obj)
         namespace = _namespace_of(api, kind, obj, str(manifest.place))
-        targets.append(Target(kind, obj.metadata.name, namespace, manifest=obj))
+        targets.append(Target(kind, obj.metadata.name, namespace, manifest=obj, data=manifest.data))
     if not targets:
         raise CommandError(f"{', '.join(filenames)}: no objects found")
     return targets

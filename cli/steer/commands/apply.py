@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 from steersman.client import Api
@@ -12,15 +12,12 @@ from steer.args import session
 from steer.args.cascade import POLICIES, cascade_option
 from steer.args.kustomization import write_kustomization
 from steer.args.params import DURATION, Command, dry_run_option, everything_option, manager_option, result_option
-from steer.args.resources import read_manifests
+from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
 from steer.ops import prune as ops_prune
 from steer.ops.applier import Applier, delete_if_unchanged
 from steer.ops.wait_deleted import require_deleted
 from steer.output.results import ErrorCollector, Results
-
-if TYPE_CHECKING:
-    pass
 
 EPILOG = """\b
 Examples:
@@ -40,8 +37,18 @@ Examples:
 )
 @session.namespace_option
 @click.option("-l", "--selector", default="", metavar="SELECTOR", help="Apply only objects whose labels match.")
-@click.option("--server-side/--no-server-side", default=True, hidden=True, help="Always on.")
+@click.option(
+    "--server-side/--no-server-side", help="Treat fields that other managers have updated as conflicts, and keep them."
+)
+@click.option("--overwrite/--no-overwrite", default=True, help="With --no-overwrite, the same as --server-side.")
 @click.option("--force-conflicts", is_flag=True, help="Take ownership of fields that other managers own.")
+@click.option("--force", is_flag=True, help="Delete and recreate objects whose change is refused as invalid.")
+@click.option(
+    "--grace-period", type=int, default=-1, metavar="SECONDS", help="With --force: seconds to terminate gracefully."
+)
+@click.option(
+    "--subresource", type=click.Choice(["status", "scale"]), help="Apply this subresource instead of the object."
+)
 @click.option(
     "--prune", is_flag=True, help="Delete objects applied earlier that are not in the manifests. Requires -l or --all."
 )
@@ -61,7 +68,7 @@ Examples:
     type=DURATION,
     default=0.0,
     metavar="DURATION",
-    help="Time to wait for the deletion of pruned objects; 0 means no limit.",
+    help="Time to wait for deletions by --prune and --force; 0 means no limit.",
 )
 @manager_option
 @dry_run_option
@@ -75,7 +82,11 @@ def command(
     namespace: str | None,
     selector: str,
     server_side: bool,
+    overwrite: bool,
     force_conflicts: bool,
+    force: bool,
+    grace_period: int,
+    subresource: str | None,
     prune: bool,
     everything: bool,
     allowlist: tuple[str, ...],
@@ -88,6 +99,9 @@ def command(
 ) -> None:
     """Apply manifests: create objects that do not exist and update the others.
 
+    An object gets the values and the order of its manifest, and loses the fields that were taken out of it. Fields that
+    others have added stay, and so do the replicas of an autoscaler.
+
     An invalid or rejected manifest does not stop the others; the exit code then is not 0.
     """
     if bool(filenames) == bool(kustomization):
@@ -96,6 +110,25 @@ def command(
         raise CommandError("--prune requires either -l SELECTOR or --all", USAGE)
     if allowlist and not prune:
         raise CommandError("--prune-allowlist requires --prune", USAGE)
+    if subresource and (prune or force):
+        raise CommandError("--subresource cannot be combined with --prune or --force", USAGE)
+    if force and dry_run == "server":
+        raise CommandError("--dry-run=server cannot be combined with --force", USAGE)
+
+    async def apply(applier: Applier, target: Target) -> tuple[Any, str]:
+        from steersman import errors
+
+        from steer.ops.recreate import delete_for_recreation
+
+        try:
+            return await applier.apply(target)
+        except errors.Invalid:
+            if not force:
+                raise
+        await delete_for_recreation(
+            applier.api, target, grace_period_s=grace_period, propagation_policy=POLICIES[cascade], timeout_s=timeout
+        )
+        return (await applier.apply(target))[0], "configured"
 
     async def work(api: Api) -> int:
         from steersman import selectors
@@ -105,7 +138,7 @@ def command(
         kinds_to_prune = ops_prune.parse_allowlist(allowlist)
         query = selectors.parse(selector)
         results, failures = Results(fmt, dry_run), ErrorCollector()
-        applier = Applier(api, manager, dry_run, force_conflicts)
+        applier = Applier(api, manager, dry_run, force_conflicts, overwrite and not server_side, subresource or "")
         applied: list[Any] = []
         found = files.read_all(sources, recursive=recursive)
         if found.rejected:
@@ -115,7 +148,7 @@ def command(
         for target in targets:
             if query.matches(target.manifest.metadata.labels):
                 with failures.collect():
-                    obj, verb = await applier.apply(target)
+                    obj, verb = await apply(applier, target)
                     applied.append(obj)
                     results.show(obj, verb)
         if prune and failures.code:

@@ -15,6 +15,7 @@ from steer.args.resources import read_manifests
 from steer.errors import USAGE, CommandError
 from steer.generators import Data, access, configuration, networking, policies, workloads
 from steer.ops.create_generated import create_command, create_object, create_options
+from steer.ops.exports import portable_object
 from steer.output.results import ErrorCollector, Results
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -57,7 +58,7 @@ def command(
         results, failures = Results(fmt, dry_run), ErrorCollector()
         for target in read_manifests(api, filenames, recursive=recursive, failures=failures):
             with failures.collect():
-                made = target.manifest
+                made = portable_object(target.manifest)
                 if dry_run != "client":
                     made = await api.resource(target.kind).create(
                         made, field_manager=manager, dry_run=dry_run == "server"

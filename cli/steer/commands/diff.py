@@ -47,7 +47,7 @@ DIFFERS, WRONG = 1, 2
 @former_values_options()
 @session.namespace_option
 @click.option("-l", "--selector", default="", metavar="SELECTOR", help="Compare only objects whose labels match.")
-@click.option("--server-side/--no-server-side", default=True, hidden=True)
+@click.option("--server-side/--no-server-side", help="Compare as apply --server-side would apply.")
 @click.option("--force-conflicts", is_flag=True, help="Ignore conflicts with fields that other managers own.")
 @manager_option
 @click.pass_context
@@ -83,7 +83,7 @@ def command(
 
         states, failures = [], ErrorCollector()
         query = selectors.parse(selector)
-        applier = Applier(api, manager, "server", force_conflicts)
+        applier = Applier(api, manager, "server", force_conflicts, declarative=not server_side)
         for target in read_manifests(api, filenames, recursive=recursive):
             if query.matches(target.manifest.metadata.labels):
                 with failures.collect():

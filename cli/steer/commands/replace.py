@@ -12,7 +12,8 @@ from steer.args.cascade import POLICIES, cascade_option
 from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
-from steer.ops.wait_deleted import wait_deleted
+from steer.ops.exports import portable_object
+from steer.ops.recreate import delete_for_recreation
 from steer.output.results import ErrorCollector, Results
 
 EPILOG = """\b
@@ -81,25 +82,9 @@ def command(
             return await client.update(target.manifest, field_manager=manager, dry_run=dry_run == "server")
         if dry_run == "server":
             raise CommandError("--dry-run=server cannot be combined with --force", USAGE)
-        await remove(api, target)
-        fresh = type(target.manifest)()
-        fresh.CopyFrom(target.manifest)
-        fresh.metadata.ClearField("resource_version")
-        return await client.create(fresh, field_manager=manager)
-
-    async def remove(api: Api, target: Target) -> None:
-        from steersman import errors
-
-        try:
-            old = await api.resource(target.kind).delete(
-                target.name,
-                namespace=target.namespace,
-                grace_period_s=None if grace_period < 0 else grace_period,
-                propagation_policy=POLICIES[cascade],
-            )
-        except errors.NotFound:
-            return
-        if await wait_deleted(api, [old], name=lambda _: str(target), timeout_s=timeout or None):
-            raise CommandError(f"{target}: timed out after {timeout:g} s waiting for deletion; it was not recreated")
+        await delete_for_recreation(
+            api, target, grace_period_s=grace_period, propagation_policy=POLICIES[cascade], timeout_s=timeout
+        )
+        return await client.create(portable_object(target.manifest), field_manager=manager)
 
     raise SystemExit(session.run(ctx, namespace, work))

@@ -273,7 +273,11 @@ def undo(ctx: click.Context, /, to_revision: int, manager: str, dry_run: str, fm
                 patch |= {"metadata": {"annotations": notes}} if notes else {}
             return patch
 
-        obj, was_changed = await patch_if_unchanged(api, target, decide, manager=manager, dry_run=dry_run)
+        # The old template comes from an old manifest, so the next apply removes the fields that its own lacks.
+        applier = _template_applier(current)
+        obj, was_changed = await patch_if_unchanged(
+            api, target, decide, manager=applier or manager, dry_run=dry_run, declarative=bool(applier)
+        )
         results.show(
             obj,
             "rolled back"
@@ -282,6 +286,13 @@ def undo(ctx: click.Context, /, to_revision: int, manager: str, dry_run: str, fm
         )
 
     raise SystemExit(session.run(ctx, options["namespace"], work))
+
+
+def _template_applier(obj: Any) -> str:
+    """Return the manager whose declarative apply describes a workload; empty if there is none."""
+    entries = (entry for entry in obj.metadata.managed_fields if entry.operation == "Apply")
+    # Such an entry owns the object itself.
+    return next((str(entry.manager) for entry in entries if entry.fields_v1.raw.startswith(b'{".":')), "")
 
 
 def _notes(data: dict[str, Any]) -> dict[str, str]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from steersman.clock import from_timestamp
 from steersman.manifests import codec
+from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steersman.rules.owners import controller_of
 
 CREATED, CHANGED, DELETED, EVENT, WARNING = "created", "changed", "deleted", "event", "warning"
@@ -104,16 +105,28 @@ def _moments(obj: Any) -> Iterator[datetime]:
 
 def _writer(obj: Any, before: Any, changes: Sequence[str] = ()) -> str:
     """Return the writer of a version: its newest field manager, or the component that usually writes these fields."""
-    known = {each.manager: each.time.seconds for each in before.metadata.managed_fields} if before is not None else {}
+    known = (
+        {_identity(each): each.time.seconds for each in before.metadata.managed_fields} if before is not None else {}
+    )
     for each in obj.metadata.managed_fields:
-        if each.manager not in known or known[each.manager] < each.time.seconds:
-            return str(each.manager)
+        if known.get(_identity(each), -1) < each.time.seconds:
+            return _manager(each)
     if any(change.startswith("spec.nodeName") for change in changes):
         return "scheduler"
     of_status = changes and all(change.startswith("status") for change in changes)
     if of_status and obj.DESCRIPTOR.full_name == "steersman.core.v1.Pod":
         return f"nodeagent on {obj.spec.node_name}" if obj.spec.node_name else "scheduler"
     return ""
+
+
+def _identity(entry: ManagedFieldsEntry) -> tuple[str, str, str]:
+    return entry.manager, entry.operation, entry.subresource
+
+
+def _manager(entry: ManagedFieldsEntry) -> str:
+    """Return the manager of an entry. Node agents write under their user names."""
+    node = entry.manager.removeprefix("system:node:")
+    return entry.manager if node == entry.manager else f"nodeagent on {node}"
 
 
 def _shown(changes: Sequence[str]) -> str:
@@ -222,11 +235,12 @@ def object_entries(obj: Any, about: str = "") -> list[TimelineEntry]:
             )
         )
     for each in metadata.managed_fields:
-        if each.time.seconds:
+        is_creation = each.operation == "Update" and not each.subresource and each.time == metadata.creation_timestamp
+        if each.time.seconds and not is_creation:
             part = f" of the {each.subresource}" if each.subresource else ""
             verb = "applied" if each.operation == "Apply" else "updated"
             entries.append(
-                TimelineEntry(from_timestamp(each.time), each.manager, f"{verb} fields{part}", CHANGED, about, -8)
+                TimelineEntry(from_timestamp(each.time), _manager(each), f"{verb} fields{part}", CHANGED, about, -8)
             )
     status = getattr(obj, "status", None)
     for condition in getattr(status, "conditions", ()):

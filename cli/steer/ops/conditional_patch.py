@@ -19,7 +19,14 @@ Decide = Callable[[Any], dict[str, Any]]
 
 
 async def patch_if_unchanged(
-    api: Api, target: Target, decide: Decide, *, manager: str, dry_run: str, version: str = ""
+    api: Api,
+    target: Target,
+    decide: Decide,
+    *,
+    manager: str,
+    dry_run: str,
+    version: str = "",
+    declarative: bool = False,
 ) -> tuple[Any, bool]:
     """Patch an object as `decide` returns; retry with the new version if the object changed meanwhile.
 
@@ -30,6 +37,7 @@ async def patch_if_unchanged(
         manager: the field manager.
         dry_run: "none", "client" or "server".
         version: patch only this resourceVersion; empty: any.
+        declarative: record the changes as applied by the manager, so that its next apply can remove them.
 
     Returns:
         The resulting object, and whether it changed.
@@ -56,6 +64,7 @@ async def patch_if_unchanged(
                 type=MERGE_PATCH,
                 field_manager=manager,
                 dry_run=dry_run == "server",
+                declarative=declarative,
             )
             return written, True
         except errors.Conflict:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
 from steersman import kinds
+from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 
 from steer.errors import USAGE, CommandError
 
@@ -65,23 +66,28 @@ def find_prunable(found: Iterable[Any], kept: Collection[str], manager: str) -> 
         for obj in found
         if obj.metadata.uid not in kept
         and not obj.metadata.HasField("deletion_timestamp")
-        and any(
-            entry.manager == manager and entry.operation == "Apply" and not entry.subresource
-            for entry in obj.metadata.managed_fields
-        )
+        and applied_entry(obj, manager) is not None
     ]
 
 
+def applied_entry(obj: Any, manager: str, subresource: str = "") -> ManagedFieldsEntry | None:
+    """Return the record of a manager's last apply to an object; None if there is none."""
+    wanted = (manager, "Apply", subresource)
+    return next((e for e in obj.metadata.managed_fields if (e.manager, e.operation, e.subresource) == wanted), None)
+
+
 def is_unchanged(wanted: Any, live: Any) -> bool:
-    """Return whether a live object already has every value in a manifest (both as plain data)."""
+    """Return whether a live object already has every value in a manifest (both as plain data; None: absent)."""
     if isinstance(wanted, dict):
-        return isinstance(live, dict) and all(
-            key in live and is_unchanged(value, live[key]) for key, value in wanted.items()
+        return isinstance(live or {}, dict) and all(
+            is_unchanged(value, (live or {}).get(key)) for key, value in wanted.items()
         )
     if isinstance(wanted, list):
+        live = live or []
         return (
             isinstance(live, list)
             and len(wanted) == len(live)
             and all(is_unchanged(one, other) for one, other in zip(wanted, live, strict=True))
         )
-    return bool(wanted == live)
+    # Quantities are stored as strings.
+    return bool(wanted == live or (not wanted and live is None) or (isinstance(live, str) and str(wanted) == live))

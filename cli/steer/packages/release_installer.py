@@ -14,7 +14,6 @@ from steersman.kinds import of as kind_of
 from steersman.manifests import files
 from steersman.manifests.files import ManifestError, ManifestReading
 
-from steer.args.params import MANAGER
 from steer.args.resources import Target
 from steer.errors import CommandError, describe_error
 from steer.ops.applier import Applier, delete_if_unchanged
@@ -269,7 +268,7 @@ def missing(objects: ReleaseObjects, history: Sequence[Release]) -> list[Target]
 
 def applier_of(api: Api, release: Release, dry_run: str, *, force: bool) -> Applier:
     """Return what writes the objects of a release. It reverts changes by `steer scale` or `edit`, as `apply` does."""
-    return Applier(api, manager_of(release), dry_run, force, yielding=frozenset({MANAGER}))
+    return Applier(api, manager_of(release), dry_run, force)
 
 
 def manager_of(release: Release) -> str:
@@ -312,8 +311,6 @@ def _reason(error: BaseException) -> str:
 
 
 def _advice(error: errors.ApiError, target: Target) -> str:
-    if error.reason == "FIELDS_OWNED":
-        return "; --force-conflicts takes the fields"
     if "immutable" not in error.message:
         return ""
     where = f" -n {target.namespace}" if target.namespace else ""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from steersman import kinds
-from steersman.manifests.files import ManifestReading
+from steersman.manifests.files import Manifest, ManifestReading
 
 from steer.args.resources import Target
 from steer.packages.release import Release
@@ -69,7 +69,7 @@ def collect(found: ManifestReading, release: Release) -> ReleaseObjects:
     """Return the valid objects of a manifest, as those of a release."""
     objects = ReleaseObjects()
     for manifest in found.manifests:
-        target = _own(manifest.obj, release)
+        target = _own(manifest, release)
         annotations = target.manifest.metadata.annotations
         if HOOK in annotations:
             objects.hooks.append(
@@ -87,8 +87,9 @@ def collect(found: ManifestReading, release: Release) -> ReleaseObjects:
     return objects
 
 
-def _own(obj: Any, release: Release) -> Target:
+def _own(manifest: Manifest, release: Release) -> Target:
     """Set the namespace and the owner of an object."""
+    obj = manifest.obj
     kind = kinds.of(obj)
     if kind.namespaced and not obj.metadata.namespace:
         obj.metadata.namespace = release.namespace
@@ -96,7 +97,9 @@ def _own(obj: Any, release: Release) -> Target:
         # Several releases may bring the same definition.
         obj.metadata.annotations[OWNER] = release.name
         obj.metadata.annotations[OWNER_NAMESPACE] = release.namespace
-    return Target(kind, obj.metadata.name, obj.metadata.namespace if kind.namespaced else "", manifest=obj)
+    return Target(
+        kind, obj.metadata.name, obj.metadata.namespace if kind.namespaced else "", manifest=obj, data=manifest.data
+    )
 
 
 def _words(text: str) -> frozenset[str]:

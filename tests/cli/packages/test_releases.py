@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from contextlib import suppress
 
 import pytest
@@ -11,6 +12,7 @@ from steersman.client import Api
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Secret
 
+from tests.support.apiserver.manifests import env, variables, web
 from tests.support.cli.charts import Chart, config_map
 from tests.support.cli.write_commands import Steer
 
@@ -127,17 +129,27 @@ async def test_an_immutable_field_stops_an_upgrade_before_it_begins(api: Api, st
     assert (await api.configmaps.get("a")).data["x"] == "1"
 
 
-async def test_an_upgrade_reverts_changes_by_steer_and_no_others(api: Api, steer: Steer, chart: Chart) -> None:
+async def test_an_upgrade_reverts_updates_and_conflicts_with_appliers(api: Api, steer: Steer, chart: Chart) -> None:
     folder = chart(config_map("a"))
     await steer.ok("install", "web", folder)
-    await steer.ok("patch", "configmap", "a", "-p", '{"data": {"x": "5"}}')
+    await steer.ok("patch", "configmap", "a", "-p", '{"data": {"x": "5"}}', "--field-manager", "editor")
     await steer.ok("upgrade", "web", folder)
     assert (await api.configmaps.get("a")).data["x"] == "1"
-    await steer.ok("patch", "configmap", "a", "-p", '{"data": {"x": "6"}}', "--field-manager", "robot")
+    await api.configmaps.apply({"metadata": {"name": "a"}, "data": {"x": "6"}}, field_manager="robot", force=True)
     done = await steer("upgrade", "web", folder)
     assert "conflict over data.x applied by 'robot'; --force-conflicts takes the fields" in done.err
     await steer.ok("upgrade", "web", folder, "--force-conflicts")
     assert (await api.configmaps.get("a")).data["x"] == "1"
+
+
+async def test_an_upgrade_gives_lists_the_order_and_the_zeros_of_the_chart(
+    api: Api, steer: Steer, chart: Chart
+) -> None:
+    await steer.ok("install", "web", chart(json.dumps(web(env("A"), {"hostNetwork": False}))))
+    await api.deployments.patch("web", web(pod={"hostNetwork": True}))
+    await steer.ok("upgrade", "web", chart(json.dumps(web(env("B", "A"), {"hostNetwork": False}))))
+    found = await api.deployments.get("web")
+    assert (variables(found), found.spec.template.spec.host_network) == ("BA", False)
 
 
 async def test_an_object_belongs_to_one_release(api: Api, steer: Steer, chart: Chart) -> None:

@@ -134,6 +134,7 @@ async def test_a_restart_replaces_all_pods(nodes: Api, steer: Steer) -> None:
 
 async def test_a_rollout_that_does_not_finish(nodes: Api, steer: Steer) -> None:
     await nodes.deployments.create(deployment("d", 1, "bad"))
+    await nodes.deployments.wait("d", lambda found: found is not None and found.status.updated_replicas == 1)
     late = await steer("rollout", "status", "deploy/d", "--timeout", "500ms")
     assert (late.code, late.err) == (1, "error: timed out after 0.5 s waiting for the rollout\n")
     assert "0 of 1 updated replicas are available" in late.out
