@@ -123,7 +123,7 @@ def _single(field: FieldDescriptor) -> Schema:
     if message is None or message.full_name in _SCALARS:
         return ATOMIC
     if message.full_name == _RAW:
-        is_built_in = field.file.name.startswith("steersman/")
+        is_built_in = not field.full_name.startswith("steersman.custom.")
         return ATOMIC if is_built_in else UNTYPED
     is_whole = message.GetOptions().Extensions[cast(Any, annotations_pb2.message)].whole
     return ATOMIC if is_whole and not codec.semantics(field).granular else Schema(Form.STRUCT, message)

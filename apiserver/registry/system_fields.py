@@ -29,7 +29,7 @@ def set_on_create(obj: Any, *, uid: str, now: Timestamp) -> None:
 def copy_maps(metadata: ObjectMeta, source: ObjectMeta, names: Iterable[str]) -> None:
     """Replace labels or annotations with the same maps of `source`."""
     for name in names:
-        metadata.ClearField(name)  # type: ignore[arg-type]
+        metadata.ClearField(name)
         getattr(metadata, name).MergeFrom(getattr(source, name))
 
 

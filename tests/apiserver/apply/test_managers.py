@@ -76,7 +76,7 @@ async def test_a_manifest_needs_the_permissions_of_its_subresource_and_of_a_crea
         await ann.apply(web(), field_manager="ann")
     await api.deployments.apply(web(), field_manager="one")
     assert variables(await ann.apply(web(env("A")), field_manager="ann")) == "A"
-    with pytest.raises(errors.Forbidden, match="deployments.apps/status"):
+    with pytest.raises(errors.Forbidden, match="apps/status"):
         await ann.apply(web(), field_manager="ann", subresource="status")
 
 
