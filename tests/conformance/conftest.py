@@ -12,12 +12,12 @@ import steersman.sync
 from steersman.sync import Api
 
 from tests.conformance.behaviour import ATTRIBUTE, catalogue
-from tests.conformance.page import RESULTS
+from tests.conformance.page import FAILS, HOLDS, RESULTS, SKIPPED
 from tests.conformance.real_pods import RealPods
 from tests.e2e.cluster import EXAMPLE, World, world
 from tests.store.process import free_port
 
-_results: dict[str, bool] = {}
+_results: dict[str, str] = {}
 
 
 def behaviours_of(item: Any) -> tuple[str, ...]:
@@ -35,12 +35,13 @@ def pytest_collection_modifyitems(items: list[Any]) -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: Any, call: Any) -> Iterator[None]:
-    """Record whether the test of a behaviour passed."""
+    """Record the worst outcome of the tests of a behaviour."""
     outcome: Any = yield
     report = outcome.get_result()
-    if report.when == "call" or report.failed:
+    if report.when == "call" or not report.passed:
+        state = HOLDS if report.passed else FAILS if report.failed else SKIPPED
         for name in behaviours_of(item):
-            _results[name] = _results.get(name, True) and report.passed
+            _results[name] = max(_results.get(name, HOLDS), state, key=(HOLDS, SKIPPED, FAILS).index)
 
 
 def pytest_sessionfinish() -> None:

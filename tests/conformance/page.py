@@ -2,61 +2,81 @@
 
 from __future__ import annotations
 
+import csv
+import importlib
+import inspect
 import json
 import re
-from collections import Counter
 from pathlib import Path
 
-from tests.conformance.behaviour import catalogue
+from tests.conformance.behaviour import ATTRIBUTE, catalogue
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 RESULTS = ROOT / "build" / "conformance.json"
 PAGE = ROOT / "docs" / "conformance.md"
-REASONS = Path(__file__).with_name("open.tsv")
+LEFT_OUT = Path(__file__).with_name("left_out.tsv")
+HOLDS, FAILS, SKIPPED, NOT_RUN = "yes", "no: the test fails", "no: the test was skipped", "no: the test has not run"
+REAL, SIMULATED = "real", "simulated"
 
 HEAD = """\
 # Conformance
 
-Kubernetes' conformance tests of about version 1.37 check the behaviours below. Those that exist only for its REST
-interface are left out. `./dev conformance` runs our own tests of them, in `tests/conformance/`, and writes this page.
+**These are our own tests, and not a certification.** Kubernetes' conformance suite calls its REST API, so it cannot
+run here. The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**, with one line below for each test.
+`./dev conformance` runs them and writes this page. A skipped test counts as "no".
 
-These are not Kubernetes' tests, and this is not a certification: about half of them use simulated nodes, and some
-check less than the original. [differences.md](differences.md#known-faults) lists faults that they do not find.
+| containers | the test runs on | behaviours | hold |
+|---|---|---|---|
+| real | a lab with two nodes and containerd | {real} | {real_held} |
+| simulated | a control plane in one process, whose nodes only report pods as running | {simulated} | {simulated_held} |
 
+A simulated test cannot show that a container runs or that a packet arrives. `pytest -m long tests/faults/conformance`
+takes behaviours out of the control plane, and checks that a selection of the simulated tests then fails.
+[differences.md](differences.md#known-faults) lists faults that the tests do not find.
+
+## Left out
+
+{left_out} of Kubernetes' tests have no line. Ours also omit each step that reads a discovery document.
+
+| tests | number | reason |
+|---|---|---|
 """
 
 
-def reasons() -> dict[str, str]:
-    """Return why behaviours do not hold, by group or name."""
-    return dict(line.split("\t", 1) for line in REASONS.read_text().splitlines())
-
-
-def recorded(page: str) -> dict[str, bool]:
-    """Return the results on a page, so that a run of some tests keeps those of the others."""
-    found = {}
-    for name in catalogue():
-        if row := re.search(rf"^\| {re.escape(name)}: .* \| (yes|no: the test fails) \|$", page, re.M):
-            found[name] = row[1] == "yes"
+def _simulated() -> set[str]:
+    """Return the behaviours whose tests use no cluster with containers."""
+    found = set()
+    for path in Path(__file__).parent.glob("test_*.py"):
+        for test in vars(importlib.import_module(f"tests.conformance.{path.stem}")).values():
+            if inspect.isfunction(test) and inspect.signature(test).parameters.keys() <= {"served"}:
+                found.update(getattr(test, ATTRIBUTE, ()))
     return found
 
 
-def text(results: dict[str, bool]) -> str:
+def recorded(page: str) -> dict[str, str]:
+    """Return the results on a page, so that a run of some tests keeps the results of the others."""
+    rows = {name: re.search(rf"^\| {re.escape(name)}: .* \| ([^|]*) \|$", page, re.M) for name in catalogue()}
+    return {name: row[1] for name, row in rows.items() if row}
+
+
+def text(results: dict[str, str]) -> str:
     """Return the page."""
-    known, lines = reasons(), [HEAD]
-    counts = Counter(results.get(name, False) for name in catalogue())
-    lines.append(f"{counts[True]} of {len(catalogue())} behaviours hold.\n")
+    simulated = _simulated()
+    real, held = catalogue().keys() - simulated, {name for name, state in results.items() if state == HOLDS}
+    with LEFT_OUT.open(newline="") as file:
+        left_out = list(csv.DictReader(file, delimiter="\t"))
+    counts = {"real": real, "real_held": real & held, "simulated": simulated, "simulated_held": simulated & held}
+    total = sum(int(row["count"]) for row in left_out)
+    lines = [HEAD.format(left_out=total, **{key: len(names) for key, names in counts.items()})]
+    lines += [f"| {row['tests']} | {row['count']} | {row['reason']} |\n" for row in left_out]
     heading: tuple[str, str] | None = None
     for name, each in catalogue().items():
         if heading != (each.area, each.group):
             heading = (each.area, each.group)
             title = f"{each.area}: {each.group}" if each.group else each.area
-            lines.append(f"\n## {title}\n\n| behaviour | holds |\n|---|---|\n")
-        if name in results:
-            state = "yes" if results[name] else "no: the test fails"
-        else:
-            state = f"no: {known.get(name) or known.get(each.group) or known.get(each.area, 'not tested yet')}"
+            lines.append(f"\n## {title}\n\n| behaviour | containers | holds |\n|---|---|---|\n")
         what = each.behaviour.replace("|", "\\|")
-        lines.append(f"| {name}: {what} | {state} |\n")
+        lines.append(f"| {name}: {what} | {REAL if name in real else SIMULATED} | {results.get(name, NOT_RUN)} |\n")
     return "".join(lines)
 
 

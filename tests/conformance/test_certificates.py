@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from base64 import b64encode
 
 import pytest
 from steersman import auth_reviews, errors
@@ -10,18 +11,14 @@ from steersman.testing import ControlPlane
 
 from tests.apiserver.access import certificate_request
 from tests.conformance.behaviour import behaviour
+from tests.conformance.workloads import check_life
 
 
 @behaviour("CSR API operations")
 async def test_the_life_of_a_certificate_request(plane: ControlPlane) -> None:
     client = plane.api.certificatesigningrequests
-    created = await client.create(certificate_request("life"))
-    assert (await client.list())[0].metadata.uid == created.metadata.uid
-    assert (await client.patch("life", b'{"metadata":{"labels":{"patched":"yes"}}}')).metadata.labels[
-        "patched"
-    ] == "yes"
-    await client.modify("life", lambda found: found.metadata.labels.update(updated="yes"))
-
+    await check_life(client, certificate_request("life"), {})
+    await client.create(certificate_request("life"))
     await auth_reviews.decide(plane.api, await client.get("life"), "Approved", reason="Test")
     # Only the approval subresource decides.
     deny = {"status": {"conditions": [{"type": "Denied", "status": "True", "reason": "Test"}]}}
@@ -30,5 +27,10 @@ async def test_the_life_of_a_certificate_request(plane: ControlPlane) -> None:
     certificate = {"status": {"certificate": "Z2FyYmFnZQ=="}}
     with pytest.raises(errors.Invalid, match="certificate"):
         await client.patch("life", json.dumps(certificate).encode(), subresource="status")
-    await client.delete_collection(label_selector="updated=yes")
-    assert await client.list() == []
+    issued = (await plane.api.configmaps.get("kube-root-ca.crt")).data["ca.crt"].encode()
+    await client.patch("life", {"status": {"certificate": b64encode(issued).decode()}}, subresource="status")
+    found = await client.get("life")
+    found.status.conditions.add(type="Seen", status="True")
+    await client.update_status(found)
+    status = (await client.get("life")).status
+    assert (status.certificate, [each.type for each in status.conditions]) == (issued, ["Approved", "Seen"])

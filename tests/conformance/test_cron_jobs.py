@@ -26,6 +26,9 @@ async def test_a_suspended_cron_job(plane: ControlPlane) -> None:
     await plane.api.cronjobs.create(cron_job("* * * * *", suspend=True))
     await asyncio.sleep(300)
     assert await plane.api.jobs.list(namespace="default") == []
+    await plane.api.cronjobs.patch("tick", {"spec": {"suspend": False}})
+    await asyncio.sleep(65)
+    assert await names_of_active(plane)
 
 
 @behaviour("not schedule new jobs when ForbidConcurrent")

@@ -11,15 +11,16 @@ from typing import Any
 import pytest
 from steersman import errors, until
 from steersman.apiextensions.v1 import CustomResourceDefinition
-from steersman.client import ADDED, BOOKMARK, DELETED, MODIFIED, Api, ResourceClient
+from steersman.client import ADDED, DELETED, MODIFIED, Api, ResourceClient
 from steersman.controller.informer import Informer, Key
 from steersman.manifests import codec
-from steersman.meta.v1 import STRICT
+from steersman.meta.v1 import JSON_PATCH, STRICT
 from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.support.apiserver.conversion import converted, two_versions
 from tests.support.webhook_server import webhook_server
 
@@ -42,24 +43,32 @@ async def test_definitions_are_created_and_deleted(plane: ControlPlane) -> None:
     established = condition(made, "Established")
     assert established is not None
     assert established.status == "True"
+    tabs = client_of(plane.api, made)
+    await tabs.create(custom(tabs, "a", spec={}))
     await definitions(plane.api).delete(NAME)
     await definitions(plane.api).wait(NAME, until.deleted(), timeout_s=60)
+    assert await (await create(plane.api, definition())).list() == []
 
 
 @behaviour("CRD Watch watch on custom resource definition objects")
-async def test_watches_see_definitions_come_change_and_go(plane: ControlPlane) -> None:
-    seen = []
-    watch = definitions(plane.api).watch()
-    assert (await anext(watch)).initial_state_end
-    await definitions(plane.api).create(definition())
-    await definitions(plane.api).patch(NAME, b'{"metadata": {"labels": {"a": "b"}}}')
-    await definitions(plane.api).delete(NAME)
-    async for event in watch:
-        seen.append(event.type)
-        if event.type == DELETED:
-            break
-    assert (seen[0], {*seen} - {BOOKMARK}) == (ADDED, {ADDED, MODIFIED, DELETED})
-    await watch.aclose()
+async def test_watches_see_their_custom_objects_come_change_and_go(plane: ControlPlane) -> None:
+    tabs = await create(plane.api, definition(scope="Cluster"))
+    async with (
+        recorded(tabs, field_selector="metadata.name=a") as a,
+        recorded(tabs, field_selector="metadata.name=b") as b,
+    ):
+        for name in "ab":
+            await tabs.create(custom(tabs, name, spec={}))
+        for name in "ab":
+            await tabs.patch(name, [{"op": "add", "path": "/spec", "value": {"image": name}}], type=JSON_PATCH)
+        for name in "ab":
+            await tabs.delete(name)
+    for name, history in (("a", a), ("b", b)):
+        assert [(kind, obj.metadata.name, obj.spec.image) for kind, obj in history] == [
+            (ADDED, name, ""),
+            (MODIFIED, name, name),
+            (DELETED, name, name),
+        ]
 
 
 @behaviour("getting/updating/patching ... status sub-resource works")
@@ -107,27 +116,40 @@ async def test_defaults_apply_to_requests_and_to_stored_objects(plane: ControlPl
 
 @behaviour("CustomResourceFieldSelectors MUST list and watch")
 async def test_custom_objects_are_listed_and_watched_by_fields(plane: ControlPlane) -> None:
-    schema = spec(host=STRING, port=STRING)
-    first = version(spec=schema, selectableFields=[{"jsonPath": ".spec.host"}], storage=False)
-    second = version("v2", spec=schema, selectableFields=[{"jsonPath": ".spec.host"}, {"jsonPath": ".spec.port"}])
-    made = await definitions(plane.api).create(definition(first, second))
-    v1, v2 = client_of(plane.api, made, "v1"), client_of(plane.api, made, "v2")
-    watch = v1.watch(field_selector="spec.host=host1")
-    assert (await anext(watch)).initial_state_end
-    for name, host, port in (("a", "host1", "80"), ("b", "host1", "81"), ("c", "host2", "80")):
-        await v1.create(custom(v1, name, spec={"host": host, "port": port}))
-    assert [found.metadata.name for found in await v1.list(field_selector="spec.host=host1")] == ["a", "b"]
-    both = "spec.host=host1,spec.port=80"
-    assert [found.metadata.name for found in await v2.list(field_selector=both)] == ["a"]
-    assert [(await anext(watch)).object.metadata.name for _ in range(2)] == ["a", "b"]
-    await v1.patch("a", b'{"spec": {"host": "host2"}}')
-    assert (await anext(watch)).type == DELETED
-    await watch.aclose()
+    with tempfile.TemporaryDirectory() as folder:
+        async with webhook_server(Path(folder), converted) as server:
+            wanted = two_versions(server.client_config())
+            for each, paths in zip(
+                wanted.spec.versions, ([".spec.hostPort"], [".spec.host", ".spec.port"]), strict=True
+            ):
+                for path in paths:
+                    each.selectable_fields.add(json_path=path)
+            made = await definitions(plane.api).create(wanted)
+            await check_selection(plane, client_of(plane.api, made, "v1"), client_of(plane.api, made, "v2"))
+
+
+async def check_selection(plane: ControlPlane, v1: ResourceClient[Any], v2: ResourceClient[Any]) -> None:
+    async def selected(client: ResourceClient[Any], selector: str) -> list[str]:
+        return [found.metadata.name for found in await client.list(field_selector=selector)]
+
     informer: Informer[Any] = Informer(v2, field_selector="spec.port=80", clock=plane.clock)
     task = asyncio.create_task(informer.run())
-    await informer.synced()
-    assert informer.get(Key("default", "c")) is not None
-    assert len(informer) == 2
+    async with (
+        recorded(v2, field_selector="spec.host=host1") as by_host,
+        recorded(v1, field_selector="spec.hostPort=host1:80") as by_both,
+    ):
+        for name, host, port in (("a", "host1", "80"), ("b", "host1", "81"), ("c", "host2", "80")):
+            await v2.create(custom(v2, name, spec={"host": host, "port": port}))
+        assert await selected(v2, "spec.host=host1") == ["a", "b"]
+        assert (
+            await selected(v2, "spec.host=host1,spec.port=80") == await selected(v1, "spec.hostPort=host1:80") == ["a"]
+        )
+        await v2.delete_collection(namespace="default", field_selector="spec.host=host1,spec.port=80")
+        await v2.patch("b", b'{"spec": {"host": "host2"}}')
+        assert await selected(v2, "spec.host=host2") == ["b", "c"]
+    assert (by_host.names(ADDED), by_host.names(DELETED)) == (["a", "b"], ["a", "b"])
+    assert (by_both.names(ADDED), by_both.names(DELETED)) == (["a"], ["a"])
+    assert (len(informer), informer.get(Key("default", "c")) is not None) == (1, True)
     task.cancel()
 
 
@@ -149,7 +171,7 @@ async def test_without_a_schema_all_fields_are_accepted(plane: ControlPlane) -> 
 async def test_a_schema_decides_which_fields_there_are(plane: ControlPlane) -> None:
     tabs = await create(plane.api, definition())
     await tabs.create(custom(tabs, "a", spec={"cronSpec": "* * * * *", "image": "web"}))
-    await tabs.patch("a", b'{"spec": {"replicas": 2}}', field_validation=STRICT)
+    assert (await tabs.patch("a", b'{"spec": {"replicas": 2}}', field_validation=STRICT)).spec.replicas == 2
     await check_refused(tabs, b'{"spec": {"unknownField": 1}}', r"spec\.unknownField")
 
 
@@ -157,7 +179,7 @@ async def test_a_schema_decides_which_fields_there_are(plane: ControlPlane) -> N
 async def test_duplicate_keys_are_refused_also_in_free_values(plane: ControlPlane) -> None:
     tabs = await create(plane.api, definition(version(spec={**FREE, "properties": {"a": STRING}})))
     await tabs.create(custom(tabs, "a", spec={"free": 1}))
-    await check_refused(tabs, b'{"spec": {"x": 1, "x": 2}}', "x")
+    await check_refused(tabs, b'{"spec": {"x": 1, "x": 2}}', "(?i)duplicate|twice")
 
 
 @behaviour("unknown metadata fields in root and embedded object of a CR")

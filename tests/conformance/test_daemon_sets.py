@@ -6,33 +6,45 @@ import asyncio
 
 from steersman.apps.v1 import ControllerRevision, DaemonSet
 from steersman.core.v1 import Pod
+from steersman.rules.conditions import has_condition, is_active
 from steersman.testing import ControlPlane
 
 from controllers.daemon_set.placement import node_of
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.conformance.workloads import active_pods, check_collection, check_status, set_image
 from tests.support.controllers.daemon_sets import daemon_set, images, is_rolled_out
+
+HASH = "controller-revision-hash"
 
 
 @behaviour("manage the lifecycle of a ControllerRevision")
 async def test_the_life_of_a_controller_revision(plane: ControlPlane) -> None:
     client = plane.api.controllerrevisions
+
+    async def numbers() -> list[int]:
+        return sorted(each.revision for each in await client.list(label_selector="app=agent"))
+
     await plane.api.daemonsets.create(daemon_set())
-    await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
-    [first] = await client.list()
+    owner = await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
+    [first] = await client.list(label_selector="app=agent")
+    assert [each.uid for each in first.metadata.owner_references] == [owner.metadata.uid]
     patched = await client.patch(first.metadata.name, b'{"metadata":{"labels":{"patched":"yes"}}}')
     assert patched.metadata.labels["patched"] == "yes"
-    second = ControllerRevision(data=first.data, revision=first.revision + 1)
-    second.metadata.name, second.metadata.namespace = "second", "default"
+    second = ControllerRevision(metadata={"name": "second", "namespace": "default"}, data=first.data, revision=2)
+    second.metadata.labels.update({**first.metadata.labels, HASH: "second"})
+    second.metadata.owner_references.extend(first.metadata.owner_references)
     await client.create(second)
-    assert {each.revision for each in await client.list()} == {1, 2}
-    await client.delete("second")
+    assert await numbers() == [1, 2]
+    await client.delete(first.metadata.name)
+    await asyncio.sleep(10)
+    assert await numbers() == [2]
+    await client.modify("second", lambda found: found.metadata.labels.update(updated="yes"))
     await plane.api.daemonsets.modify("agent", set_image("agent:2"))
-    await plane.api.daemonsets.modify("agent", set_image("agent:3"))
     await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
-    assert max(each.revision for each in await client.list()) >= 2
-    await client.delete_collection(namespace="default", label_selector="patched=yes")
-    assert first.metadata.name not in {each.metadata.name for each in await client.list()}
+    assert await numbers() == [2, 3]
+    await client.delete_collection(namespace="default", label_selector="updated=yes")
+    assert await numbers() == [3]
 
 
 @behaviour("list and delete a collection of DaemonSets")
@@ -58,7 +70,7 @@ async def test_a_failed_pod_is_replaced(plane: ControlPlane) -> None:
     await asyncio.sleep(60)
     pods = await active_pods(plane.api)
     assert {node_of(pod) for pod in pods} == {"n1", "n2"}
-    assert failed.metadata.uid not in {pod.metadata.uid for pod in pods}
+    assert failed.metadata.uid not in {pod.metadata.uid for pod in await plane.api.pods.list()}
 
 
 @behaviour("rollback without unnecessary restarts", nodes=3)
@@ -90,6 +102,9 @@ async def test_pods_follow_node_labels(plane: ControlPlane) -> None:
         await plane.api.nodes.modify("n1", lambda node, value=colour: node.metadata.labels.update({"colour": value}))
         await asyncio.sleep(60)
         assert set(await images(plane.api)) == nodes
+    await plane.api.daemonsets.patch("agent", {"spec": {"template": {"spec": {"nodeSelector": {"colour": "grey"}}}}})
+    found = await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
+    assert (set(await images(plane.api)), found.status.number_ready) == ({"n1"}, 1)
 
 
 @behaviour("run and stop simple daemon")
@@ -101,18 +116,24 @@ async def test_every_node_has_one_pod(plane: ControlPlane) -> None:
     await plane.api.pods.delete(deleted.metadata.name)
     await asyncio.sleep(60)
     assert set(await images(plane.api)) == {"n1", "n2"}
+    assert deleted.metadata.uid not in {pod.metadata.uid for pod in await plane.api.pods.list()}
 
 
 @behaviour("update pod when spec was updated ... RollingUpdate")
 async def test_a_rolling_update(plane: ControlPlane) -> None:
     await plane.api.daemonsets.create(daemon_set())
     await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
-    await plane.api.daemonsets.modify("agent", set_image("agent:2"))
-    await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
+    async with recorded(plane.api.pods) as history:
+        await plane.api.daemonsets.modify("agent", set_image("agent:2"))
+        await plane.api.daemonsets.wait("agent", is_rolled_out, timeout_s=60)
     assert await images(plane.api) == {"n1": "agent:2", "n2": "agent:2"}
+    assert min(sum(is_active(pod) and has_condition(pod, "Ready") for pod in pods) for pods in history.moments()) == 1
+    revisions = {each.revision: each.metadata.labels[HASH] for each in await plane.api.controllerrevisions.list()}
+    assert sorted(revisions) == [1, 2]
+    assert {pod.metadata.labels[HASH] for pod in await active_pods(plane.api)} == {revisions[2]}
 
 
 @behaviour("verify changes to a daemon set status")
 async def test_the_status(plane: ControlPlane) -> None:
     await plane.api.daemonsets.create(daemon_set())
-    await check_status(plane.api.daemonsets, "agent", {"type": "StatusUpdate", "status": "True", "reason": "E2E"})
+    await check_status(plane.api.daemonsets, "agent")

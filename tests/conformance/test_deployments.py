@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 
-from steersman import until
-from steersman.apps.v1 import Deployment
-from steersman.client import Api
+from steersman.apps.v1 import Deployment, ReplicaSet
+from steersman.client import DELETED, Api
+from steersman.rules.conditions import has_condition, is_active
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.conformance.workloads import active_pods, check_scale, check_status, expect_missing, image_of, set_image
+from tests.support.conformance import replica_set
 from tests.support.deployments import deployment
 
-AVAILABLE = until.condition("Available")
+REVISION = "deployment.kubernetes.io/revision"
 
 
 def is_complete(found: Deployment) -> bool:
@@ -30,6 +31,22 @@ async def start(api: Api, replicas: int = 3) -> None:
     await api.deployments.wait("web", is_complete, timeout_s=60)
 
 
+async def start_replica_set(api: Api, replicas: int, **annotations: str) -> ReplicaSet:
+    """Run a ReplicaSet of an older image, for the Deployment to adopt."""
+    made = replica_set("web", replicas)
+    set_image("web:0")(made)
+    made.metadata.labels["app"] = "web"
+    made.spec.selector.match_labels["old"] = made.spec.template.metadata.labels["old"] = "yes"
+    made.metadata.annotations.update(annotations)
+    await api.replicasets.create(made)
+    return await api.replicasets.wait("web", lambda found: found.status.ready_replicas == replicas, timeout_s=60)
+
+
+def break_template(found: Deployment) -> None:
+    """Make new pods stay pending. Fake nodes have every image."""
+    found.spec.template.spec.containers[0].resources.requests["cpu"] = "1000"
+
+
 @behaviour("working scale subresource (Deployment)")
 async def test_the_scale(plane: ControlPlane) -> None:
     await start(plane.api, 1)
@@ -42,46 +59,37 @@ async def test_recreation_runs_no_two_versions_together(plane: ControlPlane) -> 
     web.spec.strategy.type = "Recreate"
     await plane.api.deployments.create(web)
     await plane.api.deployments.wait("web", is_complete, timeout_s=60)
-    versions = asyncio.create_task(_versions_together(plane.api))
-    await plane.api.deployments.modify("web", set_image("web:2"))
-    await plane.api.deployments.wait("web", is_complete, timeout_s=60)
-    versions.cancel()
+    async with recorded(plane.api.pods) as history:
+        await plane.api.deployments.modify("web", set_image("web:2"))
+        await plane.api.deployments.wait("web", is_complete, timeout_s=60)
+    assert all(len({pod.spec.containers[0].image for pod in pods}) <= 1 for pods in history.moments())
     assert {pod.spec.containers[0].image for pod in await active_pods(plane.api)} == {"web:2"}
-
-
-async def _versions_together(api: Api) -> None:
-    running: dict[str, str] = {}
-    async for event in api.pods.watch(namespace="default"):
-        pod = event.object
-        if pod is not None:
-            running[pod.metadata.name] = pod.spec.containers[0].image
-            if event.type == 3:
-                del running[pod.metadata.name]
-            assert len(set(running.values())) <= 1, running
 
 
 @behaviour("RollingUpdateDeployment")
 async def test_a_rolling_update_keeps_pods_available(plane: ControlPlane) -> None:
-    await start(plane.api)
-    await plane.api.deployments.modify("web", set_image("web:2"))
-    least = 3
-    while not is_complete(found := await plane.api.deployments.get("web")):
-        least = min(least, found.status.available_replicas)
-        await asyncio.sleep(0.001)
-    assert least >= 2
-    assert {pod.spec.containers[0].image for pod in await active_pods(plane.api)} == {"web:2"}
+    await start_replica_set(plane.api, 3, **{REVISION: "3546343826724305832"})
+    async with recorded(plane.api.pods) as history:
+        await start(plane.api)
+    moments = [[pod for pod in pods if is_active(pod)] for pods in history.moments()][2:]
+    assert min(sum(has_condition(pod, "Ready") for pod in pods) for pods in moments) == 3
+    assert max(map(len, moments)) == 4
+    assert {pod.spec.containers[0].image for pod in moments[-1]} == {"web:1"}
+    assert (await plane.api.deployments.get("web")).metadata.annotations[REVISION] == "3546343826724305833"
+    old = await plane.api.replicasets.get("web")
+    assert (old.spec.replicas, [owner.kind for owner in old.metadata.owner_references]) == (0, ["Deployment"])
 
 
 @behaviour("deployment should delete old replica sets")
 async def test_old_replica_sets_are_deleted(plane: ControlPlane) -> None:
+    await start_replica_set(plane.api, 1)
     web = deployment("web", 1)
     web.spec.revision_history_limit = 0
-    await plane.api.deployments.create(web)
-    for version in (2, 3):
-        await plane.api.deployments.modify("web", set_image(f"web:{version}"))
-        await plane.api.deployments.wait("web", is_complete, timeout_s=60)
-    await asyncio.sleep(10)
-    assert [image_of(each) for each in await plane.api.replicasets.list()] == ["web:3"]
+    async with recorded(plane.api.pods) as history:
+        await plane.api.deployments.create(web)
+        await asyncio.sleep(60)
+    assert [image_of(each) for each in await plane.api.replicasets.list()] == ["web:1"]
+    assert len(history.names()) == 2, "the adopted ReplicaSet keeps its pod"
 
 
 @behaviour("support proportional scaling")
@@ -92,9 +100,6 @@ async def test_scaling_during_a_rollout_is_proportional(plane: ControlPlane) -> 
     web.spec.strategy.rolling_update.max_unavailable.int_val = 2
     await plane.api.deployments.create(web)
     await plane.api.deployments.wait("web", is_complete, timeout_s=60)
-
-    def break_template(found: Deployment) -> None:
-        found.spec.template.spec.containers[0].resources.requests["cpu"] = "1000"
 
     await plane.api.deployments.modify("web", break_template)
     await asyncio.sleep(60)
@@ -110,13 +115,25 @@ async def _sizes(api: Api) -> list[int]:
 
 @behaviour("support rollover")
 async def test_a_new_template_supersedes_a_running_rollout(plane: ControlPlane) -> None:
-    await start(plane.api)
-    for version in (2, 3, 4):
-        await plane.api.deployments.modify("web", set_image(f"web:{version}"))
-        await asyncio.sleep(0.01)
-    await plane.api.deployments.wait("web", is_complete, timeout_s=60)
-    sizes = Counter({image_of(each): each.spec.replicas for each in await plane.api.replicasets.list()})
-    assert +sizes == Counter({"web:4": 3})
+    async def sizes() -> dict[str, int]:
+        return {image_of(each): each.spec.replicas for each in await plane.api.replicasets.list()}
+
+    def mend(found: Deployment) -> None:
+        found.spec.template.spec.containers[0].ClearField("resources")
+        set_image("web:2")(found)
+
+    await start_replica_set(plane.api, 1)
+    web = deployment("web", 1)
+    web.spec.min_ready_seconds = 10
+    break_template(web)
+    await plane.api.deployments.create(web)
+    await asyncio.sleep(60)
+    assert await sizes() == {"web:0": 1, "web:1": 1}
+    await plane.api.deployments.modify("web", mend)
+    await asyncio.sleep(5)
+    assert await sizes() == {"web:0": 1, "web:1": 0, "web:2": 1}
+    found = await plane.api.deployments.wait("web", is_complete, timeout_s=60)
+    assert (await sizes(), found.metadata.annotations[REVISION]) == ({"web:0": 0, "web:1": 0, "web:2": 1}, "2")
 
 
 @behaviour("run the lifecycle of a Deployment")
@@ -130,12 +147,14 @@ async def test_the_life_of_a_deployment(plane: ControlPlane) -> None:
     await client.wait("web", is_complete, timeout_s=60)
     [found] = await client.list(label_selector="patched=yes")
     assert (found.spec.replicas, image_of(found)) == (2, "web:2")
-    await client.delete_collection(namespace="default", label_selector="patched=yes")
-    await asyncio.sleep(60)
+    await check_status(client, "web")
+    async with recorded(client) as history:
+        await client.delete_collection(namespace="default", label_selector="patched=yes")
+    assert history.names(DELETED) == ["web"]
     await expect_missing(client, "web")
 
 
 @behaviour("validate Deployment Status endpoints")
 async def test_the_status(plane: ControlPlane) -> None:
     await start(plane.api, 1)
-    await check_status(plane.api.deployments, "web", {"type": "StatusUpdate", "status": "True", "reason": "E2E"})
+    await check_status(plane.api.deployments, "web")

@@ -7,6 +7,7 @@ import asyncio
 import pytest
 from steersman import errors
 from steersman.client import Api
+from steersman.manifests.codec import decode
 from steersman.policy.v1 import PodDisruptionBudget
 from steersman.testing import ControlPlane
 
@@ -61,13 +62,20 @@ async def test_the_controller_writes_the_status(plane: ControlPlane) -> None:
 async def test_the_status_is_written_by_clients(plane: ControlPlane) -> None:
     client = plane.api.poddisruptionbudgets
     await client.create(budget(least=1))
+    await start_pods(plane.api)
     await asyncio.sleep(30)
-    patched = await client.patch(
-        "b", b'{"status":{"disruptedPods":{"gone":"2026-01-01T00:00:00Z"}}}', subresource="status"
-    )
-    assert "gone" in patched.status.disrupted_pods
-    updated = await client.modify("b", lambda found: found.status.disrupted_pods.clear(), status=True)
-    assert not updated.status.disrupted_pods
+    name = (await plane.api.pods.list())[0].metadata.name
+    found = await client.get("b")
+    disrupted = {"disruptedPods": {name: f"{plane.clock.now():%Y-%m-%dT%H:%M:%SZ}"}}
+    found.status.MergeFrom(decode(PodDisruptionBudget, {"status": disrupted}).status)
+    await client.update_status(found)
+    await asyncio.sleep(10)
+    status = (await client.get("b")).status
+    assert (list(status.disrupted_pods), status.disruptions_allowed) == ([name], 1)
+    await client.patch("b", b'{"status":{"disruptedPods":null}}', subresource="status")
+    await asyncio.sleep(10)
+    status = (await client.get("b")).status
+    assert (list(status.disrupted_pods), status.disruptions_allowed) == ([], 2)
 
 
 @behaviour("block an eviction until the PDB is updated to allow it")
@@ -80,4 +88,14 @@ async def test_an_eviction_waits_for_its_budget(plane: ControlPlane) -> None:
         await plane.api.pods.evict(name)
     await plane.api.poddisruptionbudgets.patch("b", b'{"spec":{"minAvailable":2}}')
     await asyncio.sleep(30)
+    await plane.api.pods.evict(name)
+    await asyncio.sleep(60)
+    assert name not in {pod.metadata.name for pod in await plane.api.pods.list()}
+    await plane.api.poddisruptionbudgets.patch("b", b'{"spec":{"minAvailable":null,"maxUnavailable":0}}')
+    await asyncio.sleep(30)
+    name = (await plane.api.pods.list())[0].metadata.name
+    with pytest.raises(errors.Exhausted):
+        await plane.api.pods.evict(name)
+    await plane.api.poddisruptionbudgets.delete("b")
+    await asyncio.sleep(1)
     await plane.api.pods.evict(name)

@@ -7,9 +7,11 @@ import asyncio
 from steersman.client import Api
 from steersman.core.v1 import Endpoints, Pod, Service
 from steersman.discovery.v1 import EndpointSlice
+from steersman.meta.v1.values_pb2 import IntOrString
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.workloads import check_life
 from tests.support.conformance import pod
 
 SELECTOR = "kubernetes.io/service-name=s"
@@ -31,27 +33,41 @@ def addresses(found: list[EndpointSlice]) -> set[str]:
     return {address for each in found for endpoint in each.endpoints for address in endpoint.addresses}
 
 
-async def run_pod(api: Api, name: str, **labels: str) -> Pod:
+async def run_pod(api: Api, name: str, port: int = 80, **labels: str) -> Pod:
     wanted = pod(name, "default")
     wanted.metadata.labels.update(labels)
+    wanted.spec.containers[0].ports.add(name="named", container_port=port)
     await api.pods.create(wanted)
     ready = await api.pods.wait(name, lambda found: bool(found and found.status.pod_ip), timeout_s=60)
     assert ready is not None
     return ready
 
 
+async def run_pods_with_named_ports(api: Api) -> dict[int, list[tuple[str, ...]]]:
+    """Give a Service two pods with different numbers for its port; return their name, node and address by number."""
+    made = service(app="web")
+    made.spec.ports[0].target_port.MergeFrom(IntOrString(type=1, str_val="named"))
+    await api.services.create(made)
+    await run_pod(api, "other", app="other")
+    pods = {port: await run_pod(api, name, port, app="web") for name, port in (("first", 3000), ("second", 3001))}
+    return {port: [(each.metadata.name, each.spec.node_name, each.status.pod_ip)] for port, each in pods.items()}
+
+
 @behaviour("create Endpoints and EndpointSlices for Pods matching a Service")
-async def test_slices_and_endpoints_follow_pods(plane: ControlPlane) -> None:
-    await plane.api.services.create(service(app="web"))
-    first = await run_pod(plane.api, "first", app="web")
-    second = await run_pod(plane.api, "second", app="web")
-    await run_pod(plane.api, "other", app="other")
-    wanted = {first.status.pod_ip, second.status.pod_ip}
-    assert addresses(await slices(plane.api)) == wanted
-    endpoints = await plane.api.endpoints.get("s")
-    assert {each.ip for subset in endpoints.subsets for each in subset.addresses} == wanted
+async def test_slices_follow_pods(plane: ControlPlane) -> None:
+    async def by_port() -> dict[int, list[tuple[str, ...]]]:
+        return {
+            port.port: [(one.target_ref.name, one.node_name, *one.addresses) for one in each.endpoints]
+            for each in await slices(plane.api)
+            for port in each.ports
+        }
+
+    wanted = await run_pods_with_named_ports(plane.api)
+    assert await by_port() == wanted
+    await plane.api.endpointslices.delete_collection(namespace="default", label_selector=SELECTOR)
+    assert await by_port() == wanted
     await plane.api.pods.delete("first", grace_period_s=0)
-    assert addresses(await slices(plane.api)) == {second.status.pod_ip}
+    assert await by_port() == {3001: wanted[3001]}
 
 
 @behaviour("EndpointSlices for a Service with a selector that matches no pods")
@@ -59,6 +75,7 @@ async def test_a_service_without_pods_has_an_empty_slice(plane: ControlPlane) ->
     await plane.api.services.create(service(app="none"))
     [found] = await slices(plane.api)
     assert not found.endpoints
+    assert found.metadata.labels["endpointslice.kubernetes.io/managed-by"] == "endpointslice-controller.k8s.io"
     await plane.api.services.delete("s")
     assert await slices(plane.api) == []
 
@@ -88,23 +105,20 @@ async def test_the_life_of_endpoints(plane: ControlPlane) -> None:
     custom = Endpoints(metadata={"name": "e", "namespace": "default", "labels": {"life": "yes"}})
     custom.subsets.add().addresses.add(ip="10.0.0.24")
     custom.subsets[0].ports.add(name="http", port=80)
-    await client.create(custom)
-    assert [each.metadata.name for each in await client.list(label_selector="life=yes")] == ["e"]
-    await client.modify("e", lambda found: found.metadata.labels.update({"updated": "yes"}))
-    patch = b'{"subsets":[{"addresses":[{"ip":"10.0.0.25"}],"ports":[{"name":"http","port":8080}]}]}'
-    patched = await client.patch("e", patch)
-    assert (patched.subsets[0].addresses[0].ip, patched.metadata.labels["updated"]) == ("10.0.0.25", "yes")
-    await client.delete_collection(namespace="default", label_selector="life=yes")
-    assert await client.list(label_selector="life=yes") == []
+    patch = {"subsets": [{"addresses": [{"ip": "10.0.0.25"}], "ports": [{"name": "http", "port": 8080}]}]}
+    [subset] = (await check_life(client, custom, patch)).subsets
+    assert (subset.addresses[0].ip, subset.ports[0].port) == ("10.0.0.25", 8080)
 
 
 @behaviour("EndpointsController should create Endpoints for Pods")
 async def test_endpoints_follow_pods(plane: ControlPlane) -> None:
-    await plane.api.services.create(service(app="web"))
-    found = await run_pod(plane.api, "first", app="web")
+    wanted = await run_pods_with_named_ports(plane.api)
     await asyncio.sleep(30)
-    [subset] = (await plane.api.endpoints.get("s")).subsets
-    assert [(each.ip, each.target_ref.name) for each in subset.addresses] == [(found.status.pod_ip, "first")]
+    assert {
+        port.port: [(each.target_ref.name, each.node_name, each.ip) for each in subset.addresses]
+        for subset in (await plane.api.endpoints.get("s")).subsets
+        for port in subset.ports
+    } == wanted
 
 
 @behaviour("EndpointsController ... selector that matches no pods")
@@ -123,6 +137,7 @@ async def test_the_apiserver_has_endpoints(plane: ControlPlane) -> None:
     found = await plane.api.endpointslices.get("kubernetes")
     endpoints = await plane.api.endpoints.get("kubernetes")
     assert addresses([found]) == {each.ip for subset in endpoints.subsets for each in subset.addresses} != set()
+    assert {each.port for each in found.ports} == {each.port for subset in endpoints.subsets for each in subset.ports}
 
 
 @behaviour("provide secure master service")

@@ -34,7 +34,7 @@ async def test_orphaned_pods_stay(plane: ControlPlane) -> None:
     await plane.api.replicationcontrollers.delete("rc", propagation_policy="Orphan")
     await asyncio.sleep(60)
     pods = await plane.api.pods.list()
-    assert len(pods) == 3
+    assert (len(pods), await plane.api.replicationcontrollers.list()) == (3, [])
     assert not any(pod.metadata.owner_references for pod in pods)
 
 
@@ -71,6 +71,7 @@ async def test_orphaned_replica_sets_stay_with_their_pods(plane: ControlPlane) -
     await asyncio.sleep(60)
     [replica_set] = await plane.api.replicasets.list()
     assert not replica_set.metadata.owner_references
+    assert await plane.api.deployments.list() == []
     assert len(await plane.api.pods.list()) == 2
 
 
@@ -82,7 +83,8 @@ async def _pod(api: Api, name: str, *owners: Pod) -> Pod:
 
 
 def _owner(pod: Pod) -> OwnerReference:
-    return OwnerReference(api_version="v1", kind="Pod", name=pod.metadata.name, uid=pod.metadata.uid)
+    named = {"name": pod.metadata.name, "uid": pod.metadata.uid}
+    return OwnerReference(api_version="v1", kind="Pod", controller=True, block_owner_deletion=True, **named)
 
 
 @behaviour("not be blocked by dependency circle")
@@ -105,5 +107,6 @@ async def test_a_pod_with_a_second_owner_survives(plane: ControlPlane) -> None:
     await plane.api.pods.modify(shared, lambda pod: pod.metadata.owner_references.append(other))
     await plane.api.replicationcontrollers.delete("rc", propagation_policy="Foreground")
     await plane.api.replicationcontrollers.wait("rc", until.deleted(), timeout_s=60)
+    await asyncio.sleep(60)
     [pod] = await plane.api.pods.list()
     assert (pod.metadata.name, [owner.name for owner in pod.metadata.owner_references]) == (shared, ["kept"])

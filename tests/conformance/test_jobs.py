@@ -17,20 +17,26 @@ from tests.conformance.workloads import active_pods, check_collection, check_sta
 from tests.controllers.job.jobs import end_all, ended, job, running, settled
 from tests.e2e.cluster import World
 
+INDEX = "batch.kubernetes.io/job-completion-index"
 INDEXED: dict[str, Any] = {"completions": 4, "parallelism": 2, "completion_mode": "Indexed"}
 
 
-async def run_to_end(plane: ControlPlane, made: Job, exit_codes: dict[int, int] | None = None) -> Job:
-    """Create a job, end its pods with the exit codes of their indexes, and return it when it has ended."""
+async def run_to_end(plane: ControlPlane, made: Job, exit_codes: dict[int, int | None] | None = None) -> Job:
+    """Create a job, end its pods with the exit codes of their indexes, and return it when it has ended.
+
+    The code None lets a pod run on.
+    """
     await plane.api.jobs.create(made)
-    while True:
+    for _ in range(30):
         await asyncio.sleep(10)
         found = await plane.api.jobs.get("sum")
         if job_end(found) is not None:
             return found
         for pod in await running(plane.api):
             code = (exit_codes or {}).get(index_of(found, pod) or 0, 0)
-            await plane.api.pods.update_status(ended(pod, code, plane.clock.now()))
+            if code is not None:
+                await plane.api.pods.update_status(ended(pod, code, plane.clock.now()))
+    raise AssertionError(f"the job does not end: {found.status}")
 
 
 def reason(of: Job) -> str:
@@ -71,14 +77,14 @@ async def test_ignored_evictions(plane: ControlPlane) -> None:
 async def test_a_fatal_exit_code(plane: ControlPlane) -> None:
     rule = {"action": "FailJob", "on_exit_codes": {"operator": "In", "values": [42]}}
     found = await run_to_end(plane, job(pod_failure_policy={"rules": [rule]}, **INDEXED), {0: 42})
-    assert reason(found) == "Failed: PodFailurePolicy"
+    assert (reason(found), len(await plane.api.pods.list()) <= 2) == ("Failed: PodFailurePolicy", True)
 
 
 @behaviour("apply changes to a job status")
 async def test_the_status(plane: ControlPlane) -> None:
     await plane.api.jobs.create(job())
     await settled(plane.api, lambda found: found.status.ready == 1)
-    await check_status(plane.api.jobs, "sum", {"type": "StatusUpdate", "status": "True", "reason": "E2E"})
+    await check_status(plane.api.jobs, "sum")
 
 
 @behaviour("Indexed job with completion indexes and specified hostname")
@@ -88,6 +94,9 @@ async def test_indexes_and_host_names(plane: ControlPlane) -> None:
     pods = await plane.api.pods.list(namespace="default")
     assert sorted(pod.spec.hostname for pod in pods) == ["sum-0", "sum-1", "sum-2", "sum-3"]
     assert {pod.spec.containers[0].env[0].name for pod in pods} == {"JOB_COMPLETION_INDEX"}
+    for pod in pods:
+        assert pod.metadata.annotations[INDEX] == pod.metadata.labels[INDEX] == pod.spec.hostname[-1]
+        assert INDEX in pod.spec.containers[0].env[0].value_from.field_ref.field_path
 
 
 @behaviour("should delete a job")
@@ -96,7 +105,7 @@ async def test_a_deleted_job(plane: ControlPlane) -> None:
     await settled(plane.api, lambda found: found.status.ready == 2)
     await plane.api.jobs.delete("sum", propagation_policy="Foreground")
     await plane.api.jobs.wait("sum", until.deleted(), timeout_s=60)
-    assert await active_pods(plane.api) == []
+    assert await plane.api.pods.list() == []
 
 
 @behaviour("execute all indexes despite some failing ... backoffLimitPerIndex")
@@ -152,16 +161,24 @@ async def test_a_success_policy_for_all_indexes(plane: ControlPlane) -> None:
     assert (reason(found), met is not None and met.reason) == ("Complete: SuccessPolicy", "SuccessPolicy")
 
 
+async def check_early_success(plane: ControlPlane, found: Job) -> None:
+    """Check that index 1 has completed the job, and that the pod of index 0 was stopped."""
+    assert (reason(found), found.status.completed_indexes) == ("Complete: SuccessPolicy", "1")
+    assert condition(found, "SuccessCriteriaMet").reason == "SuccessPolicy"
+    assert (found.status.active, found.status.ready, found.status.terminating) == (0, 0, 0)
+    assert await active_pods(plane.api) == []
+
+
 @behaviour("successPolicy succeededCount rule")
 async def test_a_success_policy_with_a_count(plane: ControlPlane) -> None:
-    found = await run_to_end(plane, job(success_policy={"rules": [{"succeeded_count": 1}]}, **INDEXED), {0: 1})
-    assert (reason(found), found.status.completed_indexes) == ("Complete: SuccessPolicy", "1")
+    found = await run_to_end(plane, job(success_policy={"rules": [{"succeeded_count": 1}]}, **INDEXED), {0: None})
+    await check_early_success(plane, found)
 
 
 @behaviour("successPolicy succeededIndexes rule")
 async def test_a_success_policy_with_indexes(plane: ControlPlane) -> None:
-    found = await run_to_end(plane, job(success_policy={"rules": [{"succeeded_indexes": "1"}]}, **INDEXED), {0: 1})
-    assert (reason(found), found.status.completed_indexes) == ("Complete: SuccessPolicy", "1")
+    found = await run_to_end(plane, job(success_policy={"rules": [{"succeeded_indexes": "1"}]}, **INDEXED), {0: None})
+    await check_early_success(plane, found)
 
 
 RESTARTED = """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from steersman import errors, until
+from steersman import until
 from steersman.client import Api
 from steersman.core.v1 import ConfigMap, Namespace, Pod, Service
 from steersman.testing import ControlPlane
@@ -23,11 +23,13 @@ async def create(api: Api, name: str = "doomed") -> Namespace:
 
 @behaviour("apply a finalizer to a Namespace")
 async def test_a_finalizer(plane: ControlPlane) -> None:
+    client = plane.api.namespaces
     await create(plane.api)
-    held = await plane.api.namespaces.modify("doomed", lambda found: found.metadata.finalizers.append(FINALIZER))
-    assert FINALIZER in held.metadata.finalizers
-    freed = await plane.api.namespaces.modify("doomed", lambda found: found.metadata.finalizers.remove(FINALIZER))
-    assert FINALIZER not in freed.metadata.finalizers
+    for finalizers in (["kubernetes", FINALIZER], ["kubernetes"]):
+        found = await client.get("doomed")
+        found.spec.finalizers[:] = finalizers
+        assert (await client.finalize(found)).spec.finalizers == finalizers
+        assert (await client.get("doomed")).spec.finalizers == finalizers
 
 
 @behaviour("apply an update to a Namespace")
@@ -63,6 +65,7 @@ async def check_deletion(api: Api, kind: type[Pod] | type[Service], obj: Pod | S
     """Delete a namespace; its objects go with it, and are not in a new namespace of the same name."""
     await create(api)
     await api.resource(kind).create(obj)
+    await asyncio.sleep(10)
     await api.namespaces.delete("doomed")
     await api.namespaces.wait("doomed", until.deleted(), timeout_s=120)
     await create(api)
@@ -90,11 +93,8 @@ async def test_pods_are_deleted_before_other_objects(plane: ControlPlane) -> Non
     await plane.api.configmaps.create(ConfigMap(metadata={"name": "c", "namespace": "doomed"}))
     await plane.api.namespaces.delete("doomed")
     await asyncio.sleep(60)
-    assert await plane.api.configmaps.get("c", namespace="doomed")
+    assert (await plane.api.pods.get("p", namespace="doomed")).metadata.HasField("deletion_timestamp")
+    assert not (await plane.api.configmaps.get("c", namespace="doomed")).metadata.HasField("deletion_timestamp")
     await plane.api.pods.modify("p", lambda found: found.metadata.ClearField("finalizers"), namespace="doomed")
     await plane.api.namespaces.wait("doomed", until.deleted(), timeout_s=120)
-    try:
-        await plane.api.configmaps.get("c", namespace="doomed")
-    except errors.NotFound:
-        return
-    raise AssertionError("the ConfigMap is still there")
+    assert await plane.api.configmaps.list(namespace="doomed") == []

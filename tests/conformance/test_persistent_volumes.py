@@ -54,6 +54,9 @@ async def test_a_volume_and_a_claim_are_bound_and_deleted(plane: ControlPlane) -
     await api.persistentvolumes.create(volume("next"))
     await api.persistentvolumeclaims.create(claim("more"))
     await api.persistentvolumeclaims.wait("more", is_in("Bound"), timeout_s=60)
+    for client, name in ((api.persistentvolumes, "next"), (api.persistentvolumeclaims, "more")):
+        await client.modify(name, lambda found: found.metadata.labels.update(updated="yes"))
+        assert (await client.get(name)).metadata.labels["updated"] == "yes"
     await api.persistentvolumeclaims.delete_collection(namespace="default", label_selector="test=yes")
     await api.persistentvolumeclaims.wait("more", lambda found: found is None, timeout_s=60)
     await api.persistentvolumes.delete_collection(label_selector="test=yes")

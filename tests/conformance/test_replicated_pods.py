@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 
 from steersman.apps.v1 import ReplicaSet
+from steersman.client import ADDED, DELETED
 from steersman.core.v1 import ReplicationController, ResourceQuota
 from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.conformance.workloads import (
     active_pods,
     check_adoption,
@@ -22,8 +24,6 @@ from tests.conformance.workloads import (
 )
 from tests.support.conformance import replica_set, replication_controller
 
-CONDITION = {"type": "StatusUpdate", "status": "True", "reason": "E2E"}
-
 
 @behaviour("Replace and Patch tests")
 async def test_a_replica_set_is_scaled_by_update_and_changed_by_patch(plane: ControlPlane) -> None:
@@ -35,12 +35,14 @@ async def test_a_replica_set_is_scaled_by_update_and_changed_by_patch(plane: Con
 
     await client.modify("rs", scale)
     await client.wait("rs", lambda found: found.status.ready_replicas == 3, timeout_s=60)
-    patch = (
-        b'{"metadata":{"labels":{"patched":"yes"}},"spec":{"template":{"spec":{"terminationGracePeriodSeconds":0}}}}'
+    template = {"spec": {"terminationGracePeriodSeconds": 0, "containers": [{"name": "main", "image": "web:2"}]}}
+    await client.patch(
+        "rs", {"metadata": {"labels": {"patched": "yes"}}, "spec": {"replicas": 4, "template": template}}
     )
-    patched = await client.patch("rs", patch)
-    assert patched.metadata.labels["patched"] == "yes"
-    assert patched.spec.template.spec.termination_grace_period_seconds == 0
+    found = await client.wait("rs", lambda found: found.status.available_replicas == 4, timeout_s=60)
+    assert found.metadata.labels["patched"] == "yes"
+    specs = [pod.spec for pod in await active_pods(plane.api)]
+    assert [each.termination_grace_period_seconds for each in specs if each.containers[0].image == "web:2"] == [0]
 
 
 @behaviour("Replicaset should have a working scale subresource")
@@ -64,7 +66,7 @@ async def test_a_collection_of_replica_sets(plane: ControlPlane) -> None:
 @behaviour("validate Replicaset Status endpoints")
 async def test_the_status_of_a_replica_set(plane: ControlPlane) -> None:
     await plane.api.replicasets.create(replica_set())
-    await check_status(plane.api.replicasets, "rs", CONDITION)
+    await check_status(plane.api.replicasets, "rs")
 
 
 @behaviour("adopt matching pods on creation (RC)")
@@ -108,15 +110,19 @@ async def test_a_quota_makes_a_replication_controller_report_its_failure(plane: 
 @behaviour("test the lifecycle of a ReplicationController")
 async def test_the_life_of_a_replication_controller(plane: ControlPlane) -> None:
     client = plane.api.replicationcontrollers
-    await client.create(replication_controller(replicas=1))
-    await client.wait("rc", lambda found: found.status.ready_replicas == 1, timeout_s=60)
+    async with recorded(client) as history:
+        await client.create(replication_controller(replicas=1))
+        await check_scale(client, "rc")
+    assert history.names(ADDED) == ["rc"]
     await client.patch("rc", b'{"metadata":{"labels":{"patched":"yes"}}}')
     await client.modify("rc", set_image("web:2"))
-    await check_status(client, "rc", CONDITION)
+    await check_status(client, "rc")
     found: ReplicationController = await client.get("rc")
     assert (found.metadata.labels["patched"], image_of(found)) == ("yes", "web:2")
     [listed] = await client.list(label_selector="patched=yes")
     assert listed.metadata.uid == found.metadata.uid
-    await client.delete("rc")
-    await asyncio.sleep(60)
+    async with recorded(client) as history:
+        await client.delete_collection(namespace="default", label_selector="patched=yes")
+        await asyncio.sleep(60)
+    assert history.names(DELETED) == ["rc"]
     await expect_missing(client, "rc")

@@ -17,7 +17,7 @@ from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
 
-WAIT_S = 600
+WAIT_S = 120
 FAKE = "example.com/fake"
 TAINT = b'{"spec":{"taints":[{"key":"example.com/evict","value":"now","effect":"NoExecute"}]}}'
 
@@ -50,6 +50,11 @@ async def unschedulable(api: Api, name: str) -> str:
 async def test_two_nodes_take_pods(plane: ControlPlane) -> None:
     nodes = await plane.api.nodes.list()
     assert len([node for node in nodes if not node.spec.taints and not node.spec.unschedulable]) >= 2
+    # Nodes are tainted while they seem not to be ready.
+    await plane.clock.sleep(120)
+    for number in (1, 2):
+        await plane.api.pods.create(pod(f"p{number}", requests={"cpu": "3"}))
+        await running(plane.api, f"p{number}")
 
 
 @behaviour("validates resource limits of pods that are allowed to run")
@@ -59,6 +64,9 @@ async def test_a_pod_waits_for_room(plane: ControlPlane) -> None:
         await running(plane.api, f"fill-{number}")
     await plane.api.pods.create(pod("more", requests={"cpu": "2"}))
     assert "Insufficient cpu" in await unschedulable(plane.api, "more")
+    await plane.clock.sleep(5)
+    events = await plane.api.events.list(field_selector="involvedObject.name=more")
+    assert ("Warning", "FailedScheduling") in {(each.type, each.reason) for each in events}
     await plane.api.pods.delete("fill-1")
     await running(plane.api, "more")
 
@@ -175,13 +183,14 @@ async def test_each_pod_is_evicted_when_its_toleration_ends(plane: ControlPlane)
     for name, seconds in (("short", 5), ("long", 60)):
         assert not (await plane.api.pods.get(name)).metadata.HasField("deletion_timestamp")
         await plane.api.pods.wait(name, until.deleted(), timeout_s=WAIT_S)
-        assert plane.clock.now().timestamp() >= node.spec.taints[0].time_added.seconds + seconds
+        assert seconds <= plane.clock.now().timestamp() - node.spec.taints[0].time_added.seconds <= seconds + 5
 
 
 @behaviour("removing taint cancels eviction")
 async def test_a_pod_stays_if_the_taint_goes_in_time(plane: ControlPlane) -> None:
-    await plane.api.pods.create(tolerating("lucky", 60))
-    await running(plane.api, "lucky")
+    for name, seconds in (("lucky", 60), ("late", 10)):
+        await plane.api.pods.create(tolerating(name, seconds))
+        await running(plane.api, name)
     await plane.api.nodes.patch("n1", TAINT)
     await plane.clock.sleep(30)
 
@@ -190,7 +199,7 @@ async def test_a_pod_stays_if_the_taint_goes_in_time(plane: ControlPlane) -> Non
 
     await plane.api.nodes.modify("n1", untaint)
     await plane.clock.sleep(300)
-    assert (await plane.api.pods.get("lucky")).status.phase == "Running"
+    assert {each.metadata.name: each.status.phase for each in await plane.api.pods.list()} == {"lucky": "Running"}
 
 
 def sizes(cpu: str, memory: str) -> dict[str, str]:

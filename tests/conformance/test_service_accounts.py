@@ -10,9 +10,11 @@ from steersman import auth_reviews, errors
 from steersman.authentication.v1 import TokenReview
 from steersman.authorization.v1 import LocalSubjectAccessReview, SubjectAccessReview
 from steersman.core.v1 import ConfigMap, Namespace, ServiceAccount
+from steersman.rbac.v1 import RoleBinding
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.workloads import check_life
 from tests.support.conformance import pod
 
 ROOT_CA = "kube-root-ca.crt"
@@ -44,6 +46,9 @@ async def test_a_token_is_authenticated(plane: ControlPlane) -> None:
     answer = await auth_reviews.ask(plane.api, review)
     assert answer.status.authenticated
     assert answer.status.user.username == "system:serviceaccount:default:robot"
+    assert not answer.status.error
+    review.spec.token = review.spec.token[:-8] + "A" * 8
+    assert not (await auth_reviews.ask(plane.api, review)).status.authenticated
 
 
 @behaviour("OIDC discovery of service account issuer")
@@ -84,14 +89,9 @@ async def test_every_namespace_has_the_root_certificate(plane: ControlPlane) -> 
 
 @behaviour("lifecycle of a ServiceAccount")
 async def test_the_life_of_an_account(plane: ControlPlane) -> None:
-    client = plane.api.serviceaccounts
-    await client.create(ServiceAccount(metadata={"name": "robot", "namespace": "default", "labels": {"life": "yes"}}))
-    patched = await client.patch("robot", b'{"automountServiceAccountToken":false}')
-    assert patched.HasField("automount_service_account_token")
-    assert [each.metadata.name for each in await client.list(label_selector="life=yes")] == ["robot"]
-    await client.delete_collection(namespace="default", label_selector="life=yes")
-    with pytest.raises(errors.NotFound):
-        await client.get("robot")
+    account = ServiceAccount(metadata={"name": "robot", "namespace": "default"})
+    found = await check_life(plane.api.serviceaccounts, account, {"automountServiceAccountToken": False})
+    assert found.HasField("automount_service_account_token") and not found.automount_service_account_token
 
 
 @behaviour("update a ServiceAccount")
@@ -109,12 +109,21 @@ async def test_an_account_is_updated(plane: ControlPlane) -> None:
 @behaviour("SubjectReview API operations")
 async def test_access_reviews_agree_with_real_requests(plane: ControlPlane) -> None:
     robot = await plane.connect("system:serviceaccount:default:robot", "system:serviceaccounts", "system:authenticated")
-    for review in (SubjectAccessReview(), LocalSubjectAccessReview()):
-        review.spec.user = "system:serviceaccount:default:robot"
-        attributes = review.spec.resource_attributes
-        attributes.namespace, attributes.verb, attributes.resource = "default", "list", "configmaps"
-        if isinstance(review, LocalSubjectAccessReview):
-            review.metadata.namespace = "default"
-        assert not (await auth_reviews.ask(plane.api, review)).status.allowed
+
+    async def reviews() -> list[bool]:
+        attributes = {"namespace": "default", "verb": "list", "resource": "configmaps"}
+        spec = {"user": "system:serviceaccount:default:robot", "resource_attributes": attributes}
+        asked = (SubjectAccessReview(spec=spec), LocalSubjectAccessReview(metadata={"namespace": "default"}, spec=spec))
+        return [(await auth_reviews.ask(plane.api, review)).status.allowed for review in asked]
+
+    assert await reviews() == [False, False]
     with pytest.raises(errors.Forbidden):
         await robot.configmaps.list(namespace="default")
+    binding = RoleBinding(metadata={"name": "robot", "namespace": "default"})
+    binding.role_ref.api_group, binding.role_ref.kind = "rbac.authorization.k8s.io", "ClusterRole"
+    binding.role_ref.name = "view"
+    binding.subjects.add(kind="ServiceAccount", name="robot", namespace="default")
+    await plane.api.rolebindings.create(binding)
+    await asyncio.sleep(30)
+    assert await reviews() == [True, True]
+    assert await robot.configmaps.list(namespace="default")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable
 
 from steersman.core.v1 import Service
@@ -11,7 +10,9 @@ from steersman.discovery.v1 import EndpointSlice
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.workloads import check_status
 from tests.netproxy.objects import service
+from tests.support.conformance import pod
 from tests.support.deployments import deployment
 
 SERVICE_LABEL = "kubernetes.io/service-name"
@@ -48,13 +49,14 @@ async def test_the_status_is_read_patched_and_updated(plane: ControlPlane) -> No
     made.status.load_balancer.ingress.add(ip="203.0.113.1")
     updated = await plane.api.services.update_status(made)
     assert [each.ip for each in updated.status.load_balancer.ingress] == ["203.0.113.1"]
-
-    def add_condition(web: Service) -> None:
-        web.status.conditions.add(type="Checked", status="True", reason="Test")
-
-    patched = await plane.api.services.modify("web", add_condition, status=True)
-    assert [each.type for each in patched.status.conditions] == ["Checked"]
-    assert (await plane.api.services.get("web")).status == patched.status
+    await check_status(plane.api.services, "web")
+    patch = {"status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.2"}]}}}
+    await plane.api.services.patch("web", patch, subresource="status")
+    found = await plane.api.services.patch("web", {"metadata": {"labels": {"patched": "yes"}}})
+    assert ([each.ip for each in found.status.load_balancer.ingress], found.metadata.labels["patched"]) == (
+        ["203.0.113.2"],
+        "yes",
+    )
 
 
 @behaviour("delete a collection of services")
@@ -78,36 +80,53 @@ async def slices(plane: ControlPlane, name: str = "web") -> list[EndpointSlice]:
     return await plane.api.endpointslices.list(namespace="default", label_selector=f"{SERVICE_LABEL}={name}")
 
 
-async def endpoints_by_port(plane: ControlPlane) -> dict[str, int]:
-    """Return the number of ready endpoints by port name."""
+async def pods_by_port(plane: ControlPlane) -> dict[int, list[str]]:
+    """Return the ready pods by their port, when nothing changes any more."""
+    await asyncio.sleep(10)
     return {
-        port.name: sum(endpoint.conditions.ready for endpoint in each.endpoints)
+        port.port: sorted(endpoint.target_ref.name for endpoint in each.endpoints if endpoint.conditions.ready)
         for each in await slices(plane)
         for port in each.ports
+        if each.endpoints
     }
+
+
+async def start_pod(plane: ControlPlane, name: str, port: int) -> None:
+    """Create a pod of the Service, whose port has the pod's name."""
+    made = pod(name, "default")
+    made.metadata.labels["app"] = "web"
+    made.spec.containers[0].ports.add(name=name, container_port=port)
+    await plane.api.pods.create(made)
 
 
 @behaviour("serve a basic endpoint from pods")
 async def test_endpoints_follow_pods(plane: ControlPlane) -> None:
     await create(plane)
-    for count in (1, 3, 0):
-        if count == 1:
-            await plane.api.deployments.create(deployment("web", 1))
-        await plane.api.deployments.scale("web", count)
-        await asyncio.sleep(10)
-        assert sum((await endpoints_by_port(plane)).values()) == count
+    assert await pods_by_port(plane) == {}
+    for name, expected in (("a", ["a"]), ("b", ["a", "b"])):
+        await start_pod(plane, name, 80)
+        assert await pods_by_port(plane) == {80: expected}
+    for name, left in (("a", {80: ["b"]}), ("b", {})):
+        await plane.api.pods.delete(name)
+        assert await pods_by_port(plane) == left
 
 
 @behaviour("serve multiport endpoints from pods")
 async def test_each_port_has_its_endpoints(plane: ControlPlane) -> None:
-    made = service("web", "", 80)
-    made.spec.selector["app"] = "web"
-    made.spec.ports[0].name = "http"
-    made.spec.ports.add(name="admin", port=81)
+    ports = [
+        {"name": name, "port": port, "target_port": {"type": 1, "str_val": name}}
+        for name, port in (("a", 80), ("b", 81))
+    ]
+    made = Service(metadata={"name": "web", "namespace": "default"}, spec={"selector": {"app": "web"}, "ports": ports})
     await plane.api.services.create(made)
-    await plane.api.deployments.create(deployment("web", 2))
-    await asyncio.sleep(10)
-    assert await endpoints_by_port(plane) == {"http": 2, "admin": 2}
+    assert await pods_by_port(plane) == {}
+    await start_pod(plane, "a", 100)
+    assert await pods_by_port(plane) == {100: ["a"]}
+    await start_pod(plane, "b", 101)
+    assert await pods_by_port(plane) == {100: ["a"], 101: ["b"]}
+    for name, left in (("a", {101: ["b"]}), ("b", {})):
+        await plane.api.pods.delete(name)
+        assert await pods_by_port(plane) == left
 
 
 @behaviour("Service endpoints latency should not be very high")
@@ -117,12 +136,14 @@ async def test_endpoints_of_new_services_appear_at_once(plane: ControlPlane) -> 
     watch = plane.api.endpointslices.watch(namespace="default")
     took = []
     for number in range(100):
-        began = time.monotonic()
+        began = plane.clock.now()
         await create(plane, f"s{number}")
-        async for event in watch:
-            if event.object is not None and event.object.metadata.labels[SERVICE_LABEL] == f"s{number}":
-                break
-        took.append(time.monotonic() - began)
+        async with asyncio.timeout(120):
+            async for event in watch:
+                found = event.object
+                if found is not None and found.metadata.labels[SERVICE_LABEL] == f"s{number}" and found.endpoints:
+                    break
+        took.append((plane.clock.now() - began).total_seconds())
     await watch.aclose()
     took.sort()
     assert took[50] <= 20 and took[90] <= 50

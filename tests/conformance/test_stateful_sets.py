@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 
-from steersman.client import Api
+from steersman.client import DELETED, Api
 from steersman.core.v1 import Pod
 from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.conformance.workloads import active_pods, check_collection, check_scale, check_status, set_image
 from tests.support.controllers.stateful_sets import PARALLEL, images, is_rolled_out, rolling, stateful_set
 
@@ -37,6 +38,8 @@ async def test_parallel_sets_scale_with_unready_pods(plane: ControlPlane) -> Non
     await plane.api.statefulsets.scale("db", 3)
     await asyncio.sleep(60)
     assert await names(plane.api) == ["db-0", "db-1", "db-2"]
+    for name in ("db-1", "db-2"):
+        await set_ready(plane.api, name, ready=False)
     await plane.api.statefulsets.scale("db", 0)
     await asyncio.sleep(60)
     assert await names(plane.api) == []
@@ -51,19 +54,21 @@ async def test_ordered_sets_scale_one_by_one_and_halt(plane: ControlPlane) -> No
     await api.statefulsets.scale("db", 3)
     await asyncio.sleep(60)
     assert await names(api) == ["db-0"]
-    await set_ready(api, "db-0", ready=True)
-    await api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
-    created = {pod.metadata.name: int(pod.metadata.resource_version) for pod in await api.pods.list()}
-    assert sorted(created, key=lambda name: created[name]) == ["db-0", "db-1", "db-2"]
-    for name in created:
+    async with recorded(api.pods) as history:
+        await set_ready(api, "db-0", ready=True)
+        await api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
+    assert history.names() == ["db-0", "db-1", "db-2"]
+    assert all(sum(pod.status.phase != "Running" for pod in pods) <= 1 for pods in history.moments())
+    for name in history.names():
         await set_ready(api, name, ready=False)
     await api.statefulsets.scale("db", 0)
     await asyncio.sleep(60)
     assert await names(api) == ["db-0", "db-1", "db-2"]
-    for name in ("db-0", "db-1"):
-        await set_ready(api, name, ready=True)
-    await asyncio.sleep(60)
-    assert await names(api) == []
+    async with recorded(api.pods) as history:
+        for name in ("db-0", "db-1"):
+            await set_ready(api, name, ready=True)
+        await asyncio.sleep(60)
+    assert history.names(DELETED) == ["db-2", "db-1", "db-0"]
 
 
 @behaviour("Should recreate evicted statefulset")
@@ -95,8 +100,10 @@ async def test_a_collection(plane: ControlPlane) -> None:
         return made
 
     await plane.api.statefulsets.create(stateful_set(1))
-    patched = await plane.api.statefulsets.patch("db", b'{"metadata":{"labels":{"patched":"yes"}}}')
-    assert patched.metadata.labels["patched"] == "yes"
+    template = {"spec": {"containers": [{"name": "main", "image": "db:2"}]}}
+    await plane.api.statefulsets.patch("db", {"spec": {"replicas": 2, "template": template}})
+    await plane.api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
+    assert await images(plane.api) == {"db-0": "db:2", "db-1": "db:2"}
     await plane.api.statefulsets.delete("db")
     await check_collection(plane.api.statefulsets, make, count=2)
 
@@ -113,6 +120,7 @@ async def test_a_partition_is_kept_when_pods_die(plane: ControlPlane) -> None:
         await api.statefulsets.patch("db", patch.encode())
         expected.update({name: "db:2" for name in expected if int(name[-1]) >= partition})
         await asyncio.sleep(60)
+        assert await images(api) == expected
         for name in ("db-0", "db-2"):
             await api.pods.delete(name)
             await asyncio.sleep(60)
@@ -126,16 +134,22 @@ async def test_an_update_and_its_rollback(plane: ControlPlane) -> None:
     first = await api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
     assert first is not None
     for image in ("db:2", "db:1"):
-        await api.statefulsets.modify("db", set_image(image))
-        await asyncio.sleep(1)
-        updating = (await api.statefulsets.get("db")).status
-        assert updating.current_revision != updating.update_revision
-        await api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
+        async with recorded(api.pods) as history:
+            await api.statefulsets.modify("db", set_image(image))
+            await asyncio.sleep(1)
+            updating = (await api.statefulsets.get("db")).status
+            assert updating.current_revision != updating.update_revision
+            assert history.names(DELETED) == ["db-2"], "the next pod waits until this one is available"
+            await api.statefulsets.wait("db", is_rolled_out, timeout_s=60)
+        assert history.names(DELETED) == ["db-2", "db-1", "db-0"]
+        hashes = {pod.metadata.labels["controller-revision-hash"] for pod in await api.pods.list()}
+        assert hashes == {updating.update_revision}
         assert set((await images(api)).values()) == {image}
     assert (await api.statefulsets.get("db")).status.current_revision == first.status.current_revision
+    assert len(await api.controllerrevisions.list()) == 2
 
 
 @behaviour("validate Statefulset Status endpoints")
 async def test_the_status(plane: ControlPlane) -> None:
     await plane.api.statefulsets.create(stateful_set(1))
-    await check_status(plane.api.statefulsets, "db", {"type": "StatusUpdate", "status": "True", "reason": "E2E"})
+    await check_status(plane.api.statefulsets, "db")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
@@ -16,37 +15,18 @@ from steersman.scheduling.v1 import PriorityClass
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.workloads import expect_missing
+from tests.conformance.workloads import check_life, expect_missing
 
 NAMESPACED = {"name": "life", "namespace": "default", "labels": {"life": "yes"}}
 MOMENT = "2026-01-02T03:04:05.000006Z"
-
-
-async def check_life(client: ResourceClient[Any], obj: Any, patch: dict[str, Any]) -> Any:
-    """Create, read, patch, list, update and delete an object; return it as patched."""
-    await client.create(obj)
-    merged = {"metadata": {"labels": {"patched": "yes"}}, **patch}
-    patched = await client.patch("life", json.dumps(merged).encode())
-    assert (await client.get("life")).metadata.labels == patched.metadata.labels
-    listed = await client.list(label_selector="life=yes,patched=yes")
-    assert [each.metadata.uid for each in listed] == [patched.metadata.uid]
-    updated = await client.modify("life", lambda found: found.metadata.labels.update(updated="yes"))
-    assert updated.metadata.labels == {"life": "yes", "patched": "yes", "updated": "yes"}
-    await client.delete("life")
-    await expect_missing(client, "life")
-    again = type(obj)()
-    again.CopyFrom(obj)
-    again.metadata.name = "again"
-    await client.create(again)
-    await client.delete_collection(namespace=obj.metadata.namespace, label_selector="life=yes")
-    assert await client.list(label_selector="life=yes") == []
-    return updated
 
 
 @behaviour("run through a ConfigMap lifecycle", "update ConfigMap successfully")
 async def test_the_life_of_a_config_map(plane: ControlPlane) -> None:
     obj = ConfigMap(metadata=NAMESPACED, data={"a": "1"})
     assert (await check_life(plane.api.configmaps, obj, {"data": {"b": "2"}})).data == {"a": "1", "b": "2"}
+    await plane.api.configmaps.modify("unlisted", lambda found: found.data.update(a="3"))
+    assert (await plane.api.configmaps.get("unlisted")).data == {"a": "3"}
 
 
 @behaviour("should patch a secret")
@@ -76,12 +56,21 @@ async def test_the_life_of_a_limit_range(plane: ControlPlane) -> None:
     patch = {"spec": {"limits": [{"type": "Container", "max": {"cpu": "2"}}]}}
     found = await check_life(plane.api.limitranges, obj, patch)
     assert [each.max["cpu"].value for each in found.spec.limits] == ["2"]
+    await plane.api.limitranges.delete("unlisted")
+    for namespace in ("default", "kube-system"):
+        obj.metadata.namespace = namespace
+        await plane.api.limitranges.create(obj)
+    assert len(await plane.api.limitranges.list(label_selector="life=yes")) == 2
+    await plane.api.limitranges.delete_collection(namespace="default", label_selector="life=yes")
+    assert [each.metadata.namespace for each in await plane.api.limitranges.list()] == ["kube-system"]
 
 
 @behaviour("Events should manage the lifecycle of an event", "Events should delete a collection of events")
 async def test_the_life_of_an_event(plane: ControlPlane) -> None:
     obj = Event(metadata=NAMESPACED, involved_object={"namespace": "default"}, reason="Test", message="first")
     assert (await check_life(plane.api.events, obj, {"message": "second"})).message == "second"
+    await plane.api.events.modify("unlisted", lambda found: setattr(found.series, "count", 100))
+    assert (await plane.api.events.get("unlisted")).series.count == 100
 
 
 @behaviour("Events API ... fetched, patched, deleted, and listed", "Events API should delete a collection of events")
@@ -92,6 +81,9 @@ async def test_the_life_of_an_event_of_the_newer_api(plane: ControlPlane) -> Non
     series = {"series": {"count": 2, "lastObservedTime": MOMENT}}
     found = await check_life(plane.api.resource(NewEvent), obj, series)
     assert (found.note, found.series.count) == ("first", 2)
+    newer = plane.api.resource(NewEvent)
+    assert [each.note for each in await newer.list(field_selector="reportingController=test")] == ["first"]
+    assert [each.message for each in await plane.api.events.list(field_selector="source=test")] == ["first"]
 
 
 @behaviour("fail to create ConfigMap with empty key", "fail to create secret due to empty secret key")
@@ -122,6 +114,7 @@ async def test_immutable_objects_only_change_their_metadata(plane: ControlPlane)
                 await client.patch("life", change)
         assert (await client.patch("life", b'{"metadata":{"labels":{"a":"b"}}}')).immutable
         await client.delete("life")
+        await expect_missing(client, "life")
 
 
 @behaviour("PriorityClass endpoints")
@@ -134,6 +127,9 @@ async def test_the_value_of_a_priority_class_never_changes(plane: ControlPlane) 
         "p2": 2,
     }
     assert (await client.patch("p1", b'{"description":"first"}')).description == "first"
+    assert (await client.modify("p2", lambda found: setattr(found, "description", "second"))).description == "second"
+    with pytest.raises(errors.Invalid, match="value"):
+        await client.modify("p2", lambda found: setattr(found, "value", 20))
     with pytest.raises(errors.Invalid, match="value"):
         await client.patch("p1", b'{"value":10}')
     with pytest.raises(errors.Invalid, match="preemptionPolicy"):

@@ -9,10 +9,10 @@ from steersman import versions
 from steersman.client import ADDED, DELETED, MODIFIED, Api
 from steersman.core.v1 import ConfigMap, ConfigMapList
 from steersman.meta.v1 import ListRequest
-from steersman.resource import WatchEvent
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour
+from tests.conformance.history import recorded
 from tests.support.apiserver.server import Served, identities, served
 
 __all__ = ["identities", "served"]
@@ -25,8 +25,7 @@ def config_map(name: str = "c", **labels: str) -> ConfigMap:
 async def events(api: Api, count: int, **options: str) -> list[tuple[int, str]]:
     """Return the types and data of so many events of ConfigMaps with the label `watch`."""
     found: list[tuple[int, str]] = []
-    selector = options.pop("selector", "watch=yes")
-    watch = api.configmaps.watch(namespace="default", label_selector=selector, **options)
+    watch = api.configmaps.watch(namespace="default", label_selector="watch=yes", **options)
     async with asyncio.timeout(60), aclosing(watch):
         async for event in watch:
             if event.object is not None:
@@ -47,22 +46,27 @@ async def write(api: Api, *steps: str) -> list[str]:
 
 @behaviour("observe add, update, and delete watch notifications on configmaps")
 async def test_watchers_see_the_events_of_their_selector(plane: ControlPlane) -> None:
-    both = asyncio.create_task(events(plane.api, 3, selector="watch in (yes,other)"))
-    mine = asyncio.create_task(events(plane.api, 3))
-    other = asyncio.create_task(events(plane.api, 1, selector="watch=other"))
-    await asyncio.sleep(1)
-    await write(plane.api, "1")
-    await plane.api.configmaps.delete("c")
-    expected = [(ADDED, ""), (MODIFIED, "1"), (DELETED, "1")]
-    assert (await both, await mine) == (expected, expected)
-    assert not other.done()
-    other.cancel()
+    client = plane.api.configmaps
+    async with (
+        recorded(client, label_selector="watch=a") as a,
+        recorded(client, label_selector="watch=b") as b,
+        recorded(client, label_selector="watch in (a,b)") as both,
+    ):
+        for name in "ab":
+            await client.create(config_map(name, watch=name))
+            await client.modify(name, lambda found: found.data.update(step="1"))
+            await client.delete(name)
+    for name, history in (("a", a), ("b", b)):
+        seen = [(kind, obj.metadata.name, dict(obj.data)) for kind, obj in history]
+        assert seen == [(ADDED, name, {}), (MODIFIED, name, {"step": "1"}), (DELETED, name, {"step": "1"})]
+    assert both == a + b
 
 
 @behaviour("start watching from a specific resource version")
 async def test_a_watch_starts_after_a_version(plane: ControlPlane) -> None:
     versions = await write(plane.api, "1", "2")
-    assert await events(plane.api, 1, resource_version=versions[1]) == [(MODIFIED, "2")]
+    await plane.api.configmaps.delete("c")
+    assert await events(plane.api, 2, resource_version=versions[1]) == [(MODIFIED, "2"), (DELETED, "2")]
 
 
 @behaviour("restart watching from the last resource version")
@@ -81,30 +85,28 @@ async def test_an_object_that_leaves_the_selector_is_deleted_for_its_watchers(pl
     await write(plane.api)
     for value in ("no", "yes"):
         await plane.api.configmaps.modify("c", lambda found, label=value: found.metadata.labels.update(watch=label))
+        if value == "no":
+            await plane.api.configmaps.modify("c", lambda found: found.data.update(step="unseen"))
     await plane.api.configmaps.delete("c")
     assert [kind for kind, _ in await seen] == [ADDED, DELETED, ADDED, DELETED]
 
 
 @behaviour("receive events on concurrent watches in same order")
 async def test_concurrent_watches_agree(plane: ControlPlane) -> None:
-    async def versions() -> list[str]:
-        found: list[str] = []
-        watch = plane.api.configmaps.watch(namespace="default", label_selector="order=yes")
-        async with asyncio.timeout(60), aclosing(watch):
-            event: WatchEvent[ConfigMap]
-            async for event in watch:
-                if event.object is not None:
-                    found.append(event.object.metadata.resource_version)
-                if len(found) == 20:
-                    break
-        return found
+    client = plane.api.configmaps
 
-    watches = [asyncio.create_task(versions()) for _ in range(5)]
-    await asyncio.sleep(1)
-    await asyncio.gather(*(plane.api.configmaps.create(config_map(f"c{number}", order="yes")) for number in range(20)))
-    first, *others = [await watch for watch in watches]
-    assert all(each == first for each in others)
-    assert first == sorted(first, key=int)
+    async def live(name: str) -> None:
+        await client.create(config_map(name, watch="yes"))
+        await client.modify(name, lambda found: found.data.update(step=name))
+        await client.delete(name)
+
+    async with recorded(client, label_selector="watch=yes") as history:
+        await asyncio.gather(*(live(f"c{number}") for number in range(7)))
+    seen = [(kind, obj.data.get("step", "")) for kind, obj in history]
+    versions = [obj.metadata.resource_version for _, obj in history]
+    assert (len(set(versions)), versions) == (21, sorted(versions, key=int))
+    later = [events(plane.api, 20 - index, resource_version=version) for index, version in enumerate(versions[:-1])]
+    assert await asyncio.gather(*later) == [seen[index:] for index in range(1, 21)]
 
 
 @behaviour("return chunks of results for list calls")
@@ -116,6 +118,8 @@ async def test_lists_come_in_pages_of_one_revision(plane: ControlPlane) -> None:
     token, versions = "", set()
     while True:
         found = await page(plane.api, token)
+        # The pages show the revision of the first one.
+        await plane.api.configmaps.create(config_map(f"later-{len(names)}"))
         names += [each.metadata.name for each in found.items]
         versions.add(found.metadata.resource_version)
         assert len(found.items) <= 17

@@ -14,6 +14,7 @@ from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api, ResourceClient
 from steersman.manifests import codec
+from steersman.meta.v1 import JSON_PATCH
 from steersman.testing import ControlPlane
 
 from tests.apiserver.custom_resources import definitions
@@ -88,9 +89,13 @@ async def test_changed_rules_are_in_effect(plane: ControlPlane) -> None:
             assert await reacts(kind)
             configurations = client(plane.api, kind)
             for operations, expected in (("UPDATE", False), ("CREATE", True)):
-                made = await configurations.get("test")
-                made.webhooks[0].rules[0].operations[:] = [operations]
-                await configurations.update(made)
+                if expected:
+                    change = {"op": "replace", "path": "/webhooks/0/rules/0/operations", "value": [operations]}
+                    await configurations.patch("test", [change], type=JSON_PATCH)
+                else:
+                    made = await configurations.get("test")
+                    made.webhooks[0].rules[0].operations[:] = [operations]
+                    await configurations.update(made)
                 await asyncio.sleep(1)
                 assert await reacts(kind) is expected
             await configurations.delete("test")
@@ -154,6 +159,8 @@ async def test_writes_are_denied(plane: ControlPlane) -> None:
             await api.pods.create(pod("hangs"))
         await api.configmaps.create(config_map("wanted"))
         assert await is_denied(api.configmaps.patch("wanted", b'{"metadata":{"labels":{"webhook-e2e-test":"yes"}}}'))
+        mark = {"webhook-e2e-test": "yes"}
+        assert await is_denied(api.configmaps.modify("wanted", lambda found: found.metadata.labels.update(mark)))
         unwanted.metadata.namespace = "exempt"
         await api.configmaps.create(unwanted)
 
@@ -161,18 +168,23 @@ async def test_writes_are_denied(plane: ControlPlane) -> None:
 @behaviour("deny attaching pod")
 async def test_attaching_is_denied(plane: ControlPlane) -> None:
     await plane.api.pods.create(pod())
-    async with webhook(plane, VALIDATING, lambda request: denied("no"), rules=[rule("pods/attach", "CONNECT")]):
-        with pytest.raises(errors.Forbidden, match="no"):
+    async with webhook(
+        plane, VALIDATING, lambda request: denied("attaching is unwanted"), rules=[rule("pods/attach", "CONNECT")]
+    ):
+        with pytest.raises(errors.Forbidden, match="attaching is unwanted"):
             async with plane.api.pods.attach("p") as process:
                 _ = [output async for output in process]
 
 
 @behaviour("unconditionally reject operations on fail closed webhook")
-async def test_an_unreachable_webhook_denies_all(plane: ControlPlane) -> None:
-    await client(plane.api, VALIDATING).create(configuration(VALIDATING, {"url": "https://localhost:1/"}))
-    await asyncio.sleep(1)
-    with pytest.raises(errors.FailedPrecondition, match="cannot be reached"):
-        await plane.api.configmaps.create(config_map())
+async def test_a_webhook_that_cannot_be_called_denies_all(plane: ControlPlane) -> None:
+    async with webhook(plane, VALIDATING, lambda request: {"allowed": True}):
+        await plane.api.configmaps.create(config_map(), dry_run=True)
+        configurations = client(plane.api, VALIDATING)
+        await configurations.modify("test", lambda found: found.webhooks[0].client_config.ClearField("ca_bundle"))
+        await asyncio.sleep(1)
+        with pytest.raises(errors.FailedPrecondition, match=r"a\.example\.org"):
+            await plane.api.configmaps.create(config_map())
 
 
 @behaviour("honor timeout")
@@ -180,8 +192,14 @@ async def test_timeouts_are_honoured(plane: ControlPlane) -> None:
     def slow(request: dict[str, Any]) -> Any:
         return asyncio.sleep(5, {"allowed": True})
 
-    for timeout_s, policy, expected in ((1, "Fail", True), (1, "Ignore", False), (10, "Fail", False)):
-        async with webhook(plane, VALIDATING, slow, timeoutSeconds=timeout_s, failurePolicy=policy):
+    for timeout_s, policy, expected in (
+        (1, "Fail", True),
+        (1, "Ignore", False),
+        (10, "Fail", False),
+        (None, "Fail", False),
+    ):
+        fields = {"timeoutSeconds": timeout_s} if timeout_s else {}
+        async with webhook(plane, VALIDATING, slow, failurePolicy=policy, **fields):
             assert await is_denied(plane.api.configmaps.create(config_map(), dry_run=True)) is expected
             await client(plane.api, VALIDATING).delete("test")
             await asyncio.sleep(1)
@@ -205,16 +223,23 @@ async def test_defaults_follow_changes(plane: ControlPlane) -> None:
     async with webhook(plane, MUTATING, lambda request: patched(added), rules=[rule("pods", "CREATE")]):
         [container] = (await plane.api.pods.create(pod())).spec.init_containers
     assert container.termination_message_path == "/dev/termination-log"
+    assert (container.name, container.termination_message_policy) == ("added", "File")
 
 
 @behaviour("not be able to mutate or prevent deletion of webhook configuration objects")
 async def test_webhooks_do_not_see_configurations(plane: ControlPlane) -> None:
-    everything = [{**rule("*", "*"), "apiGroups": ["*"]}]
-    async with webhook(plane, VALIDATING, lambda request: denied("no"), rules=everything):
-        other = configuration(MUTATING, {"url": "https://a/"}, "other")
-        assert not (await client(plane.api, MUTATING).create(other)).metadata.labels
-        await client(plane.api, MUTATING).delete("other")
-        await client(plane.api, VALIDATING).delete("test")
+    kinds = [f"{kind.lower()}webhookconfigurations" for kind in (VALIDATING, MUTATING)]
+    rules = [rule(each, group="admissionregistration.k8s.io") for each in kinds]
+    label = patched({"op": "add", "path": "/metadata/labels", "value": {"changed": "yes"}})
+    async with (
+        webhook(plane, MUTATING, lambda request: label, rules=rules),
+        webhook(plane, VALIDATING, lambda request: denied("no"), rules=rules),
+    ):
+        for kind in (VALIDATING, MUTATING):
+            other = configuration(kind, {"url": "https://127.0.0.1:1/"}, "other", rules=[rule("nothing")])
+            assert not (await client(plane.api, kind).create(other)).metadata.labels
+            await client(plane.api, kind).delete("other")
+            assert [each.metadata.name for each in await client(plane.api, kind).list()] == ["test"]
 
 
 # --- custom resources -----------------------------------------------------------------------------------------------
@@ -248,6 +273,8 @@ async def test_custom_resources_are_denied(plane: ControlPlane) -> None:
         await tabs.create(definitions.custom(tabs, "a", spec={"image": "wanted"}))
         assert await is_denied(tabs.patch("a", b'{"spec":{"image":"unwanted"}}'))
         assert await is_denied(tabs.delete("old"))
+        await tabs.patch("old", b'{"spec":{"image":"wanted"}}')
+        await tabs.delete("old")
 
 
 @behaviour("should mutate custom resource (plain)")
@@ -274,8 +301,11 @@ async def test_unknown_fields_of_a_change_are_pruned(plane: ControlPlane) -> Non
 async def test_changes_outlast_another_storage_version(plane: ControlPlane) -> None:
     both = (definitions.version("v1"), definitions.version("v2", storage=False))
     tabs = await custom_kind(plane, both)
-    change = patched({"op": "add", "path": "/spec/image", "value": "changed"})
-    async with webhook(plane, MUTATING, lambda request: change, rules=[rule("crontabs", group=GROUP)]):
+
+    def decide(request: dict[str, Any]) -> dict[str, Any]:
+        return patched({"op": "add", "path": "/spec/image", "value": request["object"]["apiVersion"]})
+
+    async with webhook(plane, MUTATING, decide, rules=[rule("crontabs", group=GROUP)]):
         await tabs.create(definitions.custom(tabs, "a", spec={"replicas": 1}))
         stored = plane.api.resource(CustomResourceDefinition)
         changed = await stored.get("crontabs.stable.example.com")
@@ -285,4 +315,4 @@ async def test_changes_outlast_another_storage_version(plane: ControlPlane) -> N
         await asyncio.sleep(1)
         newer = definitions.client_of(plane.api, created, "v2")
         patched_object = await newer.patch("a", b'{"spec":{"replicas":2}}')
-    assert codec.encode(patched_object)["spec"] == {"image": "changed", "replicas": 2}
+    assert codec.encode(patched_object)["spec"] == {"image": f"{GROUP}/v2", "replicas": 2}

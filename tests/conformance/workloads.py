@@ -8,11 +8,13 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from steersman import errors
-from steersman.client import Api
+from steersman import errors, until
+from steersman.client import ADDED, DELETED, MODIFIED, Api
 from steersman.core.v1 import Pod
 from steersman.resource import ResourceClient
-from steersman.rules.conditions import is_active
+from steersman.rules.conditions import condition, is_active
+
+from tests.conformance.history import recorded
 
 
 def image_of(obj: Any) -> str:
@@ -35,39 +37,75 @@ async def active_pods(api: Api, selector: str = "") -> list[Pod]:
 
 
 async def check_scale(client: ResourceClient[Any], name: str) -> None:
-    """Read, update and patch the scale subresource."""
+    """Read, update and patch the scale subresource of a workload with one replica; the pods follow."""
+    await client.wait(name, lambda found: found.status.ready_replicas == 1, timeout_s=60)
     scale = await client.get_scale(name)
-    before = scale.spec.replicas
-    scale.spec.replicas = before + 1
-    assert (await client.update_scale(scale)).spec.replicas == before + 1
+    assert (scale.spec.replicas, scale.status.replicas) == (1, 1)
+    scale.spec.replicas = 2
+    assert (await client.update_scale(scale)).spec.replicas == (await client.get(name)).spec.replicas == 2
     patched = await client.patch(name, b'{"spec":{"replicas":4}}', subresource="scale")
     assert (patched.spec.replicas, (await client.get(name)).spec.replicas) == (4, 4)
+    await client.wait(name, lambda found: found.status.ready_replicas == 4, timeout_s=60)
+    assert (await client.get_scale(name)).status.replicas == 4
 
 
-async def check_status(client: ResourceClient[Any], name: str, condition: dict[str, str]) -> None:
-    """Read, update and patch the status subresource; the spec stays."""
-    found = await client.get(name)
-    spec = type(found.spec)()
-    spec.CopyFrom(found.spec)
-    found.status.conditions.add(**condition)
-    found.metadata.resource_version = ""
-    updated = await client.update_status(found)
-    assert condition["type"] in {each.type for each in updated.status.conditions}
-    patch = {"metadata": {"annotations": {"patched": "status"}}, "status": {"conditions": []}}
-    patched = await client.patch(name, json.dumps(patch).encode(), subresource="status")
-    assert patched.spec == spec
+async def check_status(client: ResourceClient[Any], name: str) -> None:
+    """Update and patch the status subresource; a watch sees both, and the spec stays."""
+    await asyncio.sleep(30)
+    before = await client.get(name)
+
+    def add_condition(found: Any) -> None:
+        found.status.conditions.add(type="StatusUpdate", status="True", reason="Test")
+
+    async with recorded(client, namespace=before.metadata.namespace, name=name) as history:
+        updated = await client.modify(name, add_condition, status=True)
+        patch = {"status": {"conditions": [{"type": "StatusPatched", "status": "True", "reason": "Test"}]}}
+        patched = await client.patch(name, json.dumps(patch).encode(), subresource="status")
+    for written, type in ((updated, "StatusUpdate"), (patched, "StatusPatched")):
+        assert condition(written, type) is not None
+        assert (MODIFIED, written) in history
+        assert written.spec == before.spec
 
 
 async def check_collection(client: ResourceClient[Any], make: Callable[[str], Any], count: int = 3) -> None:
-    """Create labelled objects, list them, and delete them as a collection."""
-    for number in range(count):
-        obj = make(f"listed-{number}")
+    """Create labelled objects, list them in all namespaces, and delete them as a collection; another one stays."""
+    namespace = (await client.create(make("unlisted"))).metadata.namespace
+    names = [f"listed-{number}" for number in range(count)]
+    for name in names:
+        obj = make(name)
         obj.metadata.labels["collection"] = "yes"
         await client.create(obj)
-    assert len(await client.list(namespace="default", label_selector="collection=yes")) == count
-    await client.delete_collection(namespace="default", label_selector="collection=yes")
+    assert [each.metadata.name for each in await client.list(label_selector="collection=yes")] == names
+    await client.delete_collection(namespace=namespace, label_selector="collection=yes")
     await asyncio.sleep(60)
-    assert await client.list(namespace="default", label_selector="collection=yes") == []
+    assert await client.list(label_selector="collection=yes") == []
+    await client.get("unlisted")
+
+
+async def check_life(client: ResourceClient[Any], obj: Any, patch: dict[str, Any]) -> Any:
+    """Create, read, patch, list, update and delete an object under a watch, then a collection; return it as updated."""
+
+    def named(name: str) -> Any:
+        made = type(obj)()
+        made.CopyFrom(obj)
+        made.metadata.name = name
+        return made
+
+    name = obj.metadata.name
+    async with recorded(client, namespace=obj.metadata.namespace, name=name) as history:
+        created = await client.create(obj)
+        assert (await client.get(name)).metadata.uid == created.metadata.uid
+        patched = await client.patch(name, json.dumps({"metadata": {"labels": {"patched": "yes"}}, **patch}).encode())
+        assert (await client.get(name)).metadata.labels["patched"] == "yes"
+        assert [each.metadata.uid for each in await client.list(label_selector="patched=yes")] == [created.metadata.uid]
+        updated = await client.modify(name, lambda found: found.metadata.labels.update(updated="yes"))
+        assert (await client.get(name)).metadata.labels == {**obj.metadata.labels, "patched": "yes", "updated": "yes"}
+        await client.delete(name)
+        await client.wait(name, until.deleted(), timeout_s=60)
+    assert (history[0], history.types()[-1]) == ((ADDED, created), DELETED)
+    assert history.index((MODIFIED, patched)) < history.index((MODIFIED, updated))
+    await check_collection(client, named)
+    return updated
 
 
 async def check_adoption(api: Api, workload: Any, create: Callable[[], Any]) -> None:
@@ -81,6 +119,7 @@ async def check_adoption(api: Api, workload: Any, create: Callable[[], Any]) -> 
     await asyncio.sleep(30)
     adopted = await api.pods.get("orphan")
     assert [owner.name for owner in adopted.metadata.owner_references] == [workload.metadata.name]
+    assert [pod.metadata.name for pod in await active_pods(api)] == ["orphan"]
     await api.pods.modify("orphan", lambda pod: pod.metadata.labels.clear())
     await asyncio.sleep(30)
     assert not (await api.pods.get("orphan")).metadata.owner_references
