@@ -17,7 +17,7 @@ TITLES = {
     "version": "Kubernetes 1.37 against 1.34",
 }
 REQUIRED = {"area", "steersman", "reason", "why"}
-OPTIONAL = {"more", "findings", "kubectl"}
+OPTIONAL = {"more", "findings", "requests", "kubectl"}
 
 
 def page() -> str:
