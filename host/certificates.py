@@ -15,10 +15,10 @@ from datetime import datetime
 from ipaddress import ip_network
 from pathlib import Path
 
-import yaml
 from cryptography import x509
 from steersman import atomic_file, config, xds
 from steersman.config import Context
+from steersman.manifests.text import dump
 from steersman.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
 
 ADMIN = "kubernetes-admin"
@@ -150,7 +150,7 @@ def _encryption(key: bytes) -> str:
             }
         ],
     }
-    return str(yaml.safe_dump(document, sort_keys=False))
+    return dump([document])
 
 
 def configure(folder: Path, name: str, cluster: str, servers: str, authority: Path) -> None:

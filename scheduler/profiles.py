@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import structlog
-import yaml
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 from steersman.server.run import StartError
 
 from scheduler import config
@@ -69,11 +69,11 @@ def read_profiles(path: Path, reasons: Reasons) -> tuple[Profile, ...]:
         StartError: the file is unreadable or invalid.
     """
     try:
-        document = yaml.safe_load(path.read_text())
+        document = load_file(path, Unquoted.PREFER_TEXT)
         found, warnings = config.profiles(document, reasons, out_of_tree_plugins())
     except OSError as error:
         raise StartError(f"cannot read {path}: {error.strerror}") from error
-    except yaml.YAMLError as error:
+    except (SyntaxProblem, UnreadableText) as error:
         raise StartError(f"{path} is not YAML: {error}") from error
     except ConfigurationError as error:
         raise StartError(f"{path}: {error}") from error

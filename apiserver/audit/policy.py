@@ -7,6 +7,8 @@ from enum import IntEnum
 from pathlib import Path
 from typing import Any
 
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
+
 from apiserver.authn.user import User
 from apiserver.authz.attributes import Attributes
 
@@ -116,11 +118,9 @@ def read_policy(path: Path) -> AuditPolicy:
     Raises:
         PolicyFileError: the file cannot be read or is invalid.
     """
-    import yaml
-
     try:
-        document = yaml.safe_load(path.read_text())
-    except (OSError, UnicodeDecodeError, yaml.YAMLError) as error:
+        document = load_file(path, Unquoted.PREFER_TEXT)
+    except (OSError, SyntaxProblem, UnreadableText) as error:
         raise PolicyFileError(path, str(error)) from error
     if not isinstance(document, dict) or document.get("kind") != "Policy":
         raise PolicyFileError(path, "its kind is not Policy")
@@ -162,7 +162,7 @@ def _rule(path: Path, at: str, given: Any, omitted: frozenset[str], omit_managed
             raise PolicyFileError(path, f"{field} must be a mapping with a group")
         resources.append(
             ResourceRule(
-                str(each.get("group", "")),
+                str(each.get("group") or ""),
                 _names(path, f"{field}.resources", each.get("resources")),
                 _names(path, f"{field}.resourceNames", each.get("resourceNames")),
             )

@@ -12,6 +12,7 @@ from typing import Any
 
 import structlog
 from steersman import kinds
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
 from apiserver import errors
 from apiserver.storage.encryption import EncryptedStorage, Keyring
@@ -37,11 +38,9 @@ def read(path: Path) -> dict[str, Keyring]:
     Raises:
         EncryptionFileError: the file cannot be read or is invalid.
     """
-    import yaml
-
     try:
-        document = yaml.safe_load(path.read_text())
-    except (OSError, UnicodeDecodeError, yaml.YAMLError) as error:
+        document = load_file(path, Unquoted.PREFER_TEXT)
+    except (OSError, SyntaxProblem, UnreadableText) as error:
         raise EncryptionFileError(path, str(error)) from error
     if not isinstance(document, dict) or document.get("kind") != "EncryptionConfiguration":
         raise EncryptionFileError(path, "its kind is not EncryptionConfiguration")

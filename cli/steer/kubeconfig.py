@@ -24,17 +24,17 @@ def read(path: Path, *, may_be_new: bool = False) -> dict[str, Any]:
     Raises:
         ConfigError: the file is missing or invalid.
     """
-    import yaml
+    from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
     if may_be_new and not path.exists():
         return {"contexts": {}}
     try:
-        document = yaml.safe_load(path.read_text(encoding="utf-8"))
+        document = load_file(path, Unquoted.TEXT)
     except FileNotFoundError as error:
         raise ConfigError(path, "no such file; `steer up` starts a cluster and creates it") from error
-    except (OSError, UnicodeDecodeError) as error:
+    except (OSError, UnreadableText) as error:
         raise ConfigError(path, str(error)) from error
-    except yaml.YAMLError as error:
+    except SyntaxProblem as error:
         raise ConfigError(path, f"not YAML: {error}") from error
     config.check_format(path, document)
     document = document if document is not None else {}

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-import yaml
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load, read_file
 
 # In `mirrors`: every registry without an entry of its own.
 ALL = "*"
@@ -146,8 +146,8 @@ def read(path: Path) -> Registries:
         RegistriesError: the file, or a certificate that it names, is missing, unreadable or invalid.
     """
     try:
-        text = path.read_text()
-    except (OSError, UnicodeDecodeError) as error:
+        text = read_file(path)
+    except (OSError, UnreadableText) as error:
         raise RegistriesError(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from error
     return parse_with_files(text, str(path))
 
@@ -182,8 +182,8 @@ def parse(text: str, source: str = "registries.yaml") -> Registries:
         RegistriesError: it is invalid.
     """
     try:
-        document = yaml.safe_load(text)
-    except yaml.YAMLError as error:
+        document = load(text, Unquoted.PREFER_TEXT)
+    except SyntaxProblem as error:
         raise RegistriesError(f"{source} is not valid YAML: {error}") from error
     top = _Section(document, f"{source}: ", ("mirrors", "configs"))
     mirrors = {

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-import yaml
+from steersman.manifests.text import dump as dump_documents
 
 from lab.drivers.document import DocumentError, flag, mapping, number, text
 from lab.qemu import settings
@@ -88,4 +88,4 @@ def dump(name: str, driver: str, control_planes: int, nodes: int, flags: Mapping
     content: dict[str, Any] = {"name": name, "driver": driver, "control-planes": control_planes, "nodes": nodes}
     if flags:
         content[FLAGS[driver]] = dict(flags)
-    return str(yaml.safe_dump(content, sort_keys=False))
+    return dump_documents([content])

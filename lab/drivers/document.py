@@ -9,6 +9,8 @@ from typing import Any
 
 import yaml
 from steersman import atomic_file
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, read_file
+from steersman.manifests.text import load as load_text
 
 # Flags of `steer up` that are off, by the names of the others.
 _OFF = {"offline": "--online", "cloud": "--no-cloud"}
@@ -25,9 +27,13 @@ def load(path: Path) -> Any:
         DocumentError: it is missing, unreadable or no YAML.
     """
     try:
-        return yaml.safe_load(path.read_text())
-    except (OSError, UnicodeDecodeError, yaml.YAMLError, RecursionError) as error:
+        return _data(read_file(path))
+    except (OSError, SyntaxProblem, UnreadableText) as error:
         raise DocumentError(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from error
+
+
+def _data(content: str) -> Any:
+    return load_text(content, Unquoted.PREFER_TEXT)
 
 
 def mapping(value: Any, known: Sequence[str], where: str) -> Mapping[str, Any]:
@@ -81,18 +87,18 @@ def flag(key: str, value: object, where: str) -> str:
 
 def set_number(path: Path, key: str, value: int) -> None:
     """Change a number at the top of a file. Raises DocumentError."""
-    before = path.read_text()
+    before = read_file(path)
     found = _find(before, key)
     if found is None:
         after = f"{before.rstrip()}\n{key}: {value}\n"
     else:
         after = f"{before[: found.start_mark.index]}{value}{before[found.end_mark.index :]}"
-    _replace(path, after, {**yaml.safe_load(before), key: value})
+    _replace(path, after, {**_data(before), key: value})
 
 
 def add_item(path: Path, key: str, item: str) -> None:
     """Append an item to a list at the top of a file, which has one at least. Raises DocumentError."""
-    before = path.read_text()
+    before = read_file(path)
     found = _find(before, key)
     assert isinstance(found, yaml.SequenceNode)
     last = found.value[-1]
@@ -106,13 +112,13 @@ def add_item(path: Path, key: str, item: str) -> None:
         line_end = before.find("\n", end)
         end = len(before) if line_end < 0 else line_end
         after = f"{before[:end]}\n{' ' * indentation}- {item}{before[end:]}"
-    wanted = yaml.safe_load(before)
-    _replace(path, after, {**wanted, key: [*wanted[key], yaml.safe_load(item)]})
+    wanted = _data(before)
+    _replace(path, after, {**wanted, key: [*wanted[key], _data(item)]})
 
 
 def remove_item(path: Path, key: str, index: int) -> None:
     """Remove an item from a list at the top of a file. Raises DocumentError."""
-    before = path.read_text()
+    before = read_file(path)
     found = _find(before, key)
     assert isinstance(found, yaml.SequenceNode)
     items = found.value
@@ -124,7 +130,7 @@ def remove_item(path: Path, key: str, index: int) -> None:
         start = before.rfind("\n", 0, dash) + 1
         end = before.find("\n", len(before[: items[index].end_mark.index].rstrip()))
         after = before[:start] + (before[end + 1 :] if end >= 0 else "")
-    wanted = yaml.safe_load(before)
+    wanted = _data(before)
     _replace(path, after, {**wanted, key: [each for each in wanted[key] if each is not wanted[key][index]]})
 
 
@@ -137,8 +143,8 @@ def _find(content: str, key: str) -> yaml.Node | None:
 def _replace(path: Path, after: str, wanted: object) -> None:
     """Write a changed file if it means what it should: YAML has more forms than these functions know."""
     try:
-        is_right = yaml.safe_load(after) == wanted
-    except yaml.YAMLError:
+        is_right = _data(after) == wanted
+    except SyntaxProblem:
         is_right = False
     if not is_right:
         raise DocumentError(

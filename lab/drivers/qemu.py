@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-import yaml
+from steersman.manifests.text import dump
 from steersman.pki import write_private
 from typing_extensions import override
 
@@ -91,7 +91,7 @@ class QemuDriver(VirtualDriver):
     @override
     def describe(self) -> str:
         keys = self._described.qemu.to_keys()
-        return super().describe() + (yaml.safe_dump(keys, sort_keys=False) if keys else "")
+        return super().describe() + (dump([keys]) if keys else "")
 
     @override
     def merge(self, wanted: Description) -> Description:

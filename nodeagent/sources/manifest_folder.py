@@ -119,16 +119,16 @@ class ManifestFolder:
 
     def _read_file(self, path: Path, signature: Signature, before: ReadFile | None) -> ReadFile:
         # Only nodes with static pods need these modules.
-        from steersman.manifests import files
+        from steersman.manifests import files, text
 
         from nodeagent.sources import static_pod
 
         pods: list[Pod] = []
         problems: list[str] = []
         try:
-            manifests = files.parse(path.read_text(), str(path))
-        except UnicodeDecodeError as error:
-            manifests, problems = [], [f"{path}: not UTF-8 text (byte {error.start})"]
+            manifests = files.parse(text.read_file(path), str(path))
+        except text.UnreadableText as error:
+            manifests, problems = [], [f"{path}: {error}"]
         except (files.ManifestError, ValueError) as error:
             manifests, problems = [], str(error).splitlines()
         for manifest in manifests:

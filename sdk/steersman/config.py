@@ -29,9 +29,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from steersman import atomic_file, formats
+from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, dump, load_file
 
 ENVIRONMENT = "STEERCONFIG"
 DEFAULT = Path("~/.steer/config")
@@ -120,12 +119,12 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
             return inside
     path = path or default_path()
     try:
-        document = yaml.safe_load(path.read_text(encoding="utf-8"))
+        document = load_file(path, Unquoted.TEXT)
     except FileNotFoundError as error:
         raise ConfigError(path, "the file does not exist; `steer up` starts a cluster and writes it") from error
-    except (OSError, UnicodeDecodeError) as error:
+    except (OSError, UnreadableText) as error:
         raise ConfigError(path, str(error)) from error
-    except yaml.YAMLError as error:
+    except SyntaxProblem as error:
         raise ConfigError(path, f"not YAML: {error}") from error
     check_format(path, document)
     contexts = document.get("contexts") if isinstance(document, dict) else None
@@ -145,14 +144,14 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
     return Context(
         name=str(name),
         server=entry["server"],
-        server_name=str(entry.get("server-name", "")),
+        server_name=str(entry.get("server-name") or ""),
         authority=_material(path, entry, "certificate-authority"),
         certificate=_material(path, entry, "client-certificate"),
         key=_material(path, entry, "client-key"),
-        token=str(entry.get("token", "")),
+        token=str(entry.get("token") or ""),
         token_file=path.parent / str(entry["token-file"]) if entry.get("token-file") else None,
-        scheduler=str(entry.get("scheduler", "")),
-        namespace=str(entry.get("namespace", "default")),
+        scheduler=str(entry.get("scheduler") or ""),
+        namespace=str(entry.get("namespace") or "default"),
     )
 
 
@@ -189,8 +188,8 @@ def save(path: Path, context: Context) -> None:
     document: dict[str, Any] = {}
     if path.exists():
         try:
-            loaded = yaml.safe_load(path.read_text(encoding="utf-8"))
-        except yaml.YAMLError as error:
+            loaded = load_file(path, Unquoted.TEXT)
+        except (SyntaxProblem, UnreadableText) as error:
             raise ConfigError(path, f"not YAML: {error}") from error
         if loaded is not None and not isinstance(loaded, dict):
             raise ConfigError(path, "not a client configuration; the file was not overwritten")
@@ -229,8 +228,8 @@ def remove(path: Path, name: str) -> None:
     if not path.exists():
         return
     try:
-        document = yaml.safe_load(path.read_text(encoding="utf-8"))
-    except yaml.YAMLError:
+        document = load_file(path, Unquoted.TEXT)
+    except (SyntaxProblem, UnreadableText):
         return
     check_format(path, document)
     if not isinstance(document, dict) or not isinstance(document.get("contexts"), dict):
@@ -257,7 +256,7 @@ def write(path: Path, document: dict[str, Any]) -> None:
     check_format(path, document)
     marked = {**document, VERSION_KEY: formats.CLIENT_CONFIGURATION.version}
     atomic_file.make_directory(path.parent, 0o700)
-    atomic_file.write(path, yaml.safe_dump(marked, sort_keys=False), mode=atomic_file.PRIVATE)
+    atomic_file.write(path, dump([marked]), mode=atomic_file.PRIVATE)
 
 
 def resolve(source: Context | Path | str | None, context: str | None = None) -> Context:

@@ -140,7 +140,7 @@ async def test_a_value_cannot_be_moved_or_changed() -> None:
             "[{aesgcm: {keys: [{name: a, secret: YQ==}]}}]}]}",
             "1 bytes",
         ),
-        ("a: [", "while parsing"),
+        ("a: [", "line 2: did not find"),
     ],
 )
 def test_an_invalid_configuration_is_rejected(tmp_path: Path, text: str, why: str) -> None:

@@ -58,7 +58,7 @@ def test_every_valid_pod_of_a_folder_runs_whatever_the_other_files_are(folder: F
     assert "only pods can run without the apiserver" in problems
     assert "a static pod cannot use Secret 's'" in problems
     assert "notes.txt" not in problems
-    assert f"{folder.path}/deep.yaml:1: not YAML: nested deeper" in problems
+    assert f"{folder.path}/deep.yaml:1: nested deeper" in problems
     assert f"{folder.path}/binary.yaml: not UTF-8 text" in problems
 
 

@@ -163,7 +163,6 @@ def test_text_that_is_no_manifest(content: str, line: int, words: str) -> None:
     assert words in caught.value.reason
 
 
-@pytest.mark.slow
 def test_aliases_are_followed_and_cannot_explode() -> None:
     [document] = text.documents("a: &x {b: 1}\nc: *x\nd:\n  <<: *x\n  e: 2\n")
     assert document.data == {"a": {"b": 1}, "c": {"b": 1}, "d": {"b": 1, "e": 2}}
@@ -192,11 +191,11 @@ def test_files_folders_and_patterns(tmp_path: Path) -> None:
     assert names(str(tmp_path)) == ["a", "b"]
     assert names(str(tmp_path), recursive=True) == ["a", "b", "c"]
     assert names(str(tmp_path / "*.json"), str(tmp_path / "a.yaml")) == ["b", "a"]
-    (tmp_path / "d.yaml").write_bytes(b"\xff\xfe")
+    (tmp_path / "d.yaml").write_bytes(b"\xe4: 1")
     with pytest.raises(files.ManifestError) as caught:
         names(str(tmp_path), str(tmp_path / "none.yaml"), str(tmp_path / "*.toml"))
     assert [what.rpartition("/")[2] for _, what in caught.value.problems] == [
-        "d.yaml: not UTF-8 text (byte 0)",
+        "d.yaml: not UTF-8 text (byte 0, line 1); save it as UTF-8",
         "none.yaml: No such file or directory",
         "*.toml: no file matches",
     ]

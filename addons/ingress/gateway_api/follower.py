@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import structlog
-import yaml
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
@@ -18,6 +17,7 @@ from steersman.controller.informer import Informer, Key
 from steersman.custom_resources import discovery
 from steersman.custom_resources.kind import CustomKind
 from steersman.manifests import codec
+from steersman.manifests.text import load_file
 
 from addons.ingress.gateway_api.attachment import KINDS, Attachments, GatewayObjects, attach
 from addons.ingress.gateway_api.listeners import Gateway
@@ -227,5 +227,5 @@ def _missing_definitions(present: set[str]) -> list[Any]:
     """Return the definitions of the kinds that a cluster lacks, as plain data."""
     if {f"{plural}.{GROUP}" for plural in PLURALS} <= present:
         return []
-    items = yaml.safe_load((Path(__file__).parent / "definitions.yaml").read_text())["items"]
+    items = load_file(Path(__file__).parent / "definitions.yaml")["items"]
     return [each for each in items if each["metadata"]["name"] not in present]

@@ -158,7 +158,9 @@ def open_editor(text: str, fmt: str) -> str:
             raise CommandError(f"cannot start the editor {editor!r}: {error}; set STEER_EDITOR to another") from error
         if done.returncode != 0:
             raise CommandError(f"the editor {editor!r} exited with code {done.returncode}; no changes were stored")
+        from steersman.manifests.text import UnreadableText, read_file
+
         try:
-            return path.read_text(encoding="utf-8")
-        except UnicodeDecodeError as error:
-            raise CommandError(f"the saved file is not UTF-8 text (byte {error.start})") from error
+            return read_file(path).replace("\r\n", "\n")
+        except UnreadableText as error:
+            raise CommandError(f"the saved file is {error}") from error

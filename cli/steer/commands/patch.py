@@ -108,10 +108,12 @@ def command(
 def _read(path: str) -> str:
     import sys
 
+    from steersman.manifests import text
+
     try:
-        return (sys.stdin.buffer.read() if path == "-" else Path(path).read_bytes()).decode()
-    except UnicodeDecodeError as error:
-        raise CommandError(f"{path}: not UTF-8 text (byte {error.start})") from error
+        return text.read_stream(sys.stdin.buffer) if path == "-" else text.read_file(Path(path))
+    except text.UnreadableText as error:
+        raise CommandError(f"{path}: {error}") from error
     except OSError as error:
         raise CommandError(f"{path}: {error.strerror}") from error
 

@@ -16,10 +16,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import yaml
+from steersman.manifests.text import dump, load
 
 from steer.errors import CommandError
 from steer.output.sanitizer import Sanitizer
+from steer.packages import values_files
 from steer.packages.kubernetes_view import KubernetesView
 
 # Environment variable with the path of the program.
@@ -108,14 +109,14 @@ class Helm:
             CommandError: `helm` refused the chart or its values.
         """
         chart = [*reference.source_flags, "--", reference.chart]
-        described = yaml.safe_load(self._run("show", "chart", *chart))
+        described = load(self._run("show", "chart", *chart))
         view.announce(self._run("show", "crds", *chart))
         named = ["--", release, reference.chart]
         with tempfile.TemporaryDirectory() as folder:
-            value_flags = list(reference.value_flags)
+            value_flags = values_files.with_copies(reference.value_flags, Path(folder))
             if former_values != "{}":
-                former = Path(folder, "values.json")
-                former.write_text(former_values, encoding="utf-8")
+                former = Path(folder, "former.yaml")
+                former.write_text(dump([json.loads(former_values)]), encoding="utf-8")
                 value_flags.insert(0, f"--values={former}")
             flags = [*reference.source_flags, *value_flags, "--namespace", view.namespace]
             upgrade = ["--is-upgrade"] if is_upgrade else []

@@ -23,6 +23,8 @@ NAME, REVISION, STATUS = "steersman.io/release", "steersman.io/release-revision"
 PENDING, DEPLOYED, SUPERSEDED, FAILED, UNINSTALLING = "pending", "deployed", "superseded", "failed", "uninstalling"
 VERSION_KEY = "formatVersion"
 MANIFEST_BYTES_MAX = 64 * 1024 * 1024
+# The limit of a Secret, less room for the description of a failure.
+STORED_BYTES_MAX = 1024 * 1024 - 1024
 _GZIP = 16 + zlib.MAX_WBITS
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9]{0,51}[a-z0-9])?")
 
@@ -98,6 +100,17 @@ def to_secret(release: Release) -> Secret:
         type=SECRET_TYPE,
         data={"manifest.gz": manifest, **{key: value.encode() for key, value in facts.items() if value}},
     )
+
+
+def check_size(release: Release) -> None:
+    """Raise CommandError if a revision does not fit into its Secret."""
+    size = sum(map(len, to_secret(release).data.values()))
+    if size > STORED_BYTES_MAX:
+        raise CommandError(
+            f"the chart {release.chart} is too large: its compressed objects, values and notes take {size:,} bytes, "
+            f"and a release holds {STORED_BYTES_MAX:,} (1 MiB); split the chart, or apply its large objects with "
+            "steer apply; nothing was changed"
+        )
 
 
 def from_secret(secret: Any) -> Release:

@@ -21,7 +21,7 @@ from steer.output import printers
 from steer.output.results import print_note
 from steer.output.sanitizer import Sanitizer
 from steer.packages import hooks, readiness, release_history, release_objects
-from steer.packages.release import FAILED, Release, current
+from steer.packages.release import FAILED, Release, check_size, current
 from steer.packages.release_lock import ReleaseLock
 from steer.packages.release_objects import ReleaseObjects, key_of
 
@@ -71,6 +71,7 @@ class Installer:
             CommandError: a check failed, and nothing was changed; or a write failed, and the message says what to do.
             ManifestError: the chart has invalid objects; nothing was changed.
         """
+        check_size(release)
         await self._check(release, history, verb)
         if self._options.dry_run:
             return

@@ -75,11 +75,11 @@ def _read(text: str) -> str:
 
 
 def _decode(method: Method, text: str) -> Any:
-    import yaml
+    from steersman.manifests.text import SyntaxProblem, load
 
     try:
-        return codec.decode(method.request, yaml.safe_load(text) or {})
-    except yaml.YAMLError as error:
+        return codec.decode(method.request, load(text) or {})
+    except SyntaxProblem as error:
         raise CommandError(f"-d is neither JSON nor YAML: {error}", USAGE) from error
     except codec.DecodeError as error:
         raise CommandError(f"{method.request.DESCRIPTOR.name}: {error}", USAGE) from error

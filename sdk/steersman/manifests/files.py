@@ -6,17 +6,19 @@ import glob
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from functools import partial, reduce
+from operator import getitem
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import yaml
 from google.protobuf.message import Message
 
 from steersman.manifests import codec, text
 
 SUFFIXES = (".yaml", ".yml", ".json")
 DOWNLOAD_TIMEOUT_S = 30.0
-DOWNLOAD_BYTES_MAX = 64 * 1024 * 1024
+DOWNLOAD_BYTES_MAX = text.BYTES_MAX
+_LIST_FIELDS = ["apiVersion", "kind", "metadata", "items"]
 
 
 @dataclass(frozen=True)
@@ -80,6 +82,9 @@ class _Item(NamedTuple):
         try:
             obj = codec.decode_object(self.data)
         except codec.DecodeError as error:
+            if self._restore_strings(error.problems, found):
+                self.decode(found)
+                return
             problems = [
                 (self.place((*self.path, *p.path)), str(codec.DataProblem(p.path, p.text))) for p in error.problems
             ]
@@ -87,6 +92,22 @@ class _Item(NamedTuple):
             found.rejected.append((self, problems))
         else:
             found.manifests.append(Manifest(obj, self.place(self.path), self.document, self.path, self.data))
+
+    def _restore_strings(self, problems: list[codec.DataProblem], found: ManifestReading) -> bool:
+        """Take values such as `y` and `1e3` as text where nothing else fits; return whether there were any.
+
+        kubectl refuses them. Earlier releases took them, and stored them so in static pods and revisions of charts.
+        """
+        is_changed = False
+        for problem in problems:
+            spelling = self.document.spelling_of((*self.path, *problem.path))
+            if spelling is None or not problem.text.startswith("expected a string"):
+                continue
+            reduce(getitem, problem.path[:-1], self.data)[problem.path[-1]] = spelling
+            warning = f"{codec.show_path(problem.path)}: {spelling} is taken as text; kubectl needs it in quotes"
+            found.warnings.append((self.place((*self.path, *problem.path)), warning))
+            is_changed = True
+        return is_changed
 
     def place(self, path: codec.Path) -> Place:
         """Return the position of a path in the document."""
@@ -186,10 +207,17 @@ def _read_text(content: str, source: str, found: ManifestReading) -> None:
                 (Place(source, line), f"the key {key!r} is a duplicate in one mapping, and the last one counts")
                 for line, key in document.repeated
             ]
-            for data, path in _items(document.data):
-                _Item(data, source, document, path).decode(found)
+            found.warnings += [
+                (Place(source, line), f"the key {spelling} is read as {key!r}; put it in quotes to keep it")
+                for line, spelling, key in document.respelled
+            ]
+            for item in _items(_Item(document.data, source, document, ()), found):
+                item.decode(found)
+    except text.LimitExceeded as error:
+        found.problems.append((Place(source, error.line), error.reason))
     except text.SyntaxProblem as error:
-        found.problems.append((Place(source, error.line), f"not YAML: {error.reason}"))
+        language = "JSON" if text.is_json(content) else "YAML"
+        found.problems.append((Place(source, error.line), f"not {language}: {error.reason}"))
 
 
 def _read_proto(content: str, source: str, found: ManifestReading) -> None:
@@ -204,33 +232,39 @@ def _read_proto(content: str, source: str, found: ManifestReading) -> None:
         found.manifests.append(Manifest(made, Place(source, 1)))
 
 
-def _items(data: Any) -> Iterator[tuple[Any, codec.Path]]:
+def _items(item: _Item, found: ManifestReading) -> Iterator[_Item]:
     """Yield the objects of a document, which can be a `List` of any kinds, or for instance a `ConfigMapList`."""
+    data = item.data
     kind = str(data.get("kind")) if isinstance(data, dict) else ""
     is_mixed = kind == "List" and data.get("apiVersion") == "v1"
-    if is_mixed or (kind.endswith("List") and kind != "List" and "items" in data):
-        # The items of such a list need not repeat their kind.
-        common = {} if is_mixed else {"apiVersion": data.get("apiVersion"), "kind": kind.removesuffix("List")}
-        items = data.get("items")
-        for index, item in enumerate(items if isinstance(items, list) else []):
-            yield {**common, **item} if isinstance(item, dict) else item, ("items", index)
-    else:
-        yield data, ()
+    if not (is_mixed or (kind.endswith("List") and kind != "List" and "items" in data)):
+        yield item
+        return
+    problems = {name: codec.unknown_field(name, _LIST_FIELDS) for name in data if name not in _LIST_FIELDS}
+    items = data.get("items")
+    if not isinstance(items, list | None):
+        problems["items"] = f"expected a list, got {codec.describe(items)}"
+    elif "items" not in data and not problems:
+        problems["items"] = "required: the objects of the list"
+    found.problems += [(item.place((*item.path, name)), f"{name}: {what}") for name, what in problems.items()]
+    # The items of a list of one kind need not repeat it.
+    common = {} if is_mixed else {"apiVersion": data.get("apiVersion"), "kind": kind.removesuffix("List")}
+    for index, each in enumerate(items if isinstance(items, list) else []):
+        inner = {**common, **each} if isinstance(each, dict) else each
+        yield from _items(item._replace(data=inner, path=(*item.path, "items", index)), found)
 
 
 def _sources(name: str, recursive: bool, problems: list[tuple[Place | None, str]]) -> Iterator[tuple[str, str]]:
     """Yield the name and the text of each file for an argument."""
 
-    def text_of(source: str, content: Callable[[], bytes]) -> Iterator[tuple[str, str]]:
+    def text_of(source: str, content: Callable[[], str]) -> Iterator[tuple[str, str]]:
         try:
-            yield source, content().decode("utf-8")
-        except UnicodeDecodeError as error:
-            problems.append((None, f"{source}: not UTF-8 text (byte {error.start})"))
+            yield source, content()
         except (OSError, ValueError) as error:
             problems.append((None, f"{source}: {getattr(error, 'strerror', None) or error}"))
 
     if name == "-":
-        yield from text_of("standard input", sys.stdin.buffer.read)
+        yield from text_of("standard input", partial(text.read_stream, sys.stdin.buffer))
         return
     if name.startswith(("https://", "http://")):
         yield from text_of(name, lambda: _download(name))
@@ -247,33 +281,14 @@ def _sources(name: str, recursive: bool, problems: list[tuple[Place | None, str]
         if not found:
             problems.append((None, f"{name}: no file matches"))
     for file in found:
-        yield from text_of(str(file), file.read_bytes)
+        yield from text_of(str(file), partial(text.read_file, file))
 
 
-def _download(url: str) -> bytes:
+def _download(url: str) -> str:
     from urllib.request import urlopen
 
     with urlopen(url, timeout=DOWNLOAD_TIMEOUT_S) as response:
-        content: bytes = response.read(DOWNLOAD_BYTES_MAX + 1)
-    if len(content) > DOWNLOAD_BYTES_MAX:
-        raise ValueError(f"larger than {DOWNLOAD_BYTES_MAX >> 20} MiB")
-    return content
-
-
-class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
-    """Writes multi-line strings as blocks, and no aliases."""
-
-    def ignore_aliases(self, data: Any) -> bool:
-        """Write values in full instead of aliases."""
-        return True
-
-
-def _represent_string(dumper: Any, value: str) -> Any:
-    style = "|" if "\n" in value else None
-    return dumper.represent_scalar("tag:yaml.org,2002:str", value, style=style)
-
-
-_Dumper.add_representer(str, _represent_string)
+        return text.read_stream(response)
 
 
 def to_yaml(objects: Iterable[Message]) -> str:
@@ -283,5 +298,4 @@ def to_yaml(objects: Iterable[Message]) -> str:
 
 def yaml_of(documents: Iterable[Any]) -> str:
     """Return plain data as YAML, one document each."""
-    dumped: str = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
-    return dumped
+    return text.dump(documents)

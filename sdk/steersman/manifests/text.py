@@ -1,145 +1,150 @@
-"""Parser of YAML and JSON. Returns plain data with the line of every value."""
+"""The one reader and the one writer of YAML and JSON, for manifests and configuration files.
+
+A text means what it means to kubectl (`scalars.py`), and kubectl reads the written values back.
+"""
 
 from __future__ import annotations
 
+import codecs
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass, field
-from typing import Any
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import IO, Any
 
 import yaml
 
-from steersman.manifests.codec import Path
+from steersman.manifests import json_reader, scalars, yaml_reader
+from steersman.manifests.document import BYTES_MAX as BYTES_MAX
+from steersman.manifests.document import VALUES_MAX
+from steersman.manifests.document import Document as Document
+from steersman.manifests.document import LimitExceeded as LimitExceeded
+from steersman.manifests.document import SyntaxProblem as SyntaxProblem
+from steersman.manifests.yaml_reader import Unquoted as Unquoted
 
-_Loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-
-# Keep dates as strings: no field of a manifest is a YAML date. A plain "=" has the tag `value`, and is a matcher in the
-# definitions of Prometheus' operator.
-_STRING_TAGS = frozenset({f"tag:yaml.org,2002:{tag}" for tag in ("str", "timestamp", "value")})
-_COLLECTION_TAGS = frozenset({"tag:yaml.org,2002:map", "tag:yaml.org,2002:seq"})
-_NESTING_MAX = 200
-_NODES_MAX = 1_000_000
-# Start of a line that may open hundreds of collections.
-_DEEP_START = re.compile(r"[ \t:?-]{500}")
-
-
-class SyntaxProblem(ValueError):
-    """The text is not YAML.
-
-    Attributes:
-        line: line of the error, from 1.
-        reason: the cause, for people.
-    """
-
-    def __init__(self, line: int, reason: str) -> None:
-        super().__init__(f"line {line}: {reason}")
-        self.line = line
-        self.reason = reason
+# The mark of UTF-32 begins like that of UTF-16.
+_ENCODINGS = (
+    (codecs.BOM_UTF32_LE, "UTF-32"),
+    (codecs.BOM_UTF32_BE, "UTF-32"),
+    (codecs.BOM_UTF16_LE, "UTF-16"),
+    (codecs.BOM_UTF16_BE, "UTF-16"),
+)
+_BOM = "\ufeff"
+# Files that were joined keep their marks.
+_BOM_OF_PART = re.compile(f"(^---.*\n){_BOM}|^{_BOM}(?=---)", re.MULTILINE)
+_JSON_START = re.compile(r'\s*(?:\[\s*)*(?:\{\s*["}]|\[)')
+# Readers change these characters in all other styles. Empty lines at the end of a block are easily lost.
+_NEEDS_ESCAPES = re.compile("[\x85\u2028\u2029]|(?:\\A|\n)\n\\Z")
 
 
-@dataclass
-class Document:
-    """A document of a text.
-
-    Attributes:
-        data: its content as plain data.
-        line: its first line, from 1.
-        lines: the line of each value, by path.
-        repeated: duplicate keys in a mapping, as line and key. The last value applies.
-    """
-
-    data: Any
-    line: int
-    lines: dict[Path, int] = field(default_factory=dict)
-    repeated: list[tuple[int, str]] = field(default_factory=list)
-
-    def line_of(self, path: Path) -> int:
-        """Return the line of the value at a path, or of its closest parent."""
-        while path and path not in self.lines:
-            path = path[:-1]
-        return self.lines.get(path, self.line)
+class UnreadableText(ValueError):
+    """A file is too large, or not text. The message has the remedy, but not the name of the file."""
 
 
-def documents(text: str) -> Iterator[Document]:
-    """Yield the documents of a YAML (or JSON) text, except for empty ones.
+def read_stream(stream: IO[bytes]) -> str:
+    """Return the text of a stream in UTF-8, or in UTF-16 or UTF-32 with a byte order mark, as Windows writes them.
 
     Raises:
-        SyntaxProblem: the text is not YAML, or is nested too deeply.
+        UnreadableText: it is larger than `BYTES_MAX`, or in another encoding.
+        OSError: it cannot be read.
     """
-    loader = _Loader(text)
+    content = stream.read(BYTES_MAX + 1)
+    if len(content) > BYTES_MAX:
+        raise UnreadableText(f"larger than {BYTES_MAX >> 20} MiB; split it")
+    encoding = next((name for mark, name in _ENCODINGS if content.startswith(mark)), "UTF-8")
+    if encoding == "UTF-8" and b"\0" in content[:2]:
+        raise UnreadableText("not UTF-8 text (byte 0), but perhaps UTF-16 without a byte order mark; save it as UTF-8")
     try:
-        _check_nesting(text)
-        while loader.check_node():
-            node = loader.get_node()
-            document = Document(data=None, line=node.start_mark.line + 1)
-            document.data = _Builder(loader, document).build(node, (), 0)
-            if document.data is not None:
-                yield document
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        reason = error.problem or error.context or "not YAML"
-        raise SyntaxProblem(mark.line + 1 if mark else 1, reason) from error
-    except yaml.YAMLError as error:
-        line = 1
-        position = getattr(error, "position", None)
-        if isinstance(position, int):
-            line = text.count("\n", 0, position) + 1
-        raise SyntaxProblem(line, str(error).splitlines()[0]) from error
-    finally:
-        loader.dispose()
+        return content.decode(encoding).removeprefix(_BOM)
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise UnreadableText(f"not {encoding} text (byte {error.start}, line {line}); save it as UTF-8") from None
 
 
-def _check_nesting(text: str) -> None:
-    """Raise SyntaxProblem for a text that is nested so deeply that libyaml would overflow the stack of the thread."""
-    if text.count("[") + text.count("{") < _NESTING_MAX and not _DEEP_START.search(text):
-        return
-    depth = 0
-    for event in yaml.parse(text, _Loader):
-        if isinstance(event, yaml.CollectionStartEvent):
-            depth += 1
-            if depth > _NESTING_MAX + 1:
-                line = event.start_mark.line + 1 if event.start_mark else 1
-                raise SyntaxProblem(line, f"nested deeper than {_NESTING_MAX} levels")
-        elif isinstance(event, yaml.CollectionEndEvent):
-            depth -= 1
+def read_file(path: Path) -> str:
+    """Return the text of a file; raises as `read_stream`."""
+    with path.open("rb") as stream:
+        return read_stream(stream)
 
 
-class _Builder:
-    def __init__(self, loader: Any, document: Document) -> None:
-        self._loader = loader
-        self._lines = document.lines
-        self._repeated = document.repeated
-        self._count = 0
+def is_json(text: str) -> bool:
+    """Return whether a text begins like JSON. It may still be YAML in flow style."""
+    return _JSON_START.match(text[:4096].removeprefix(_BOM)) is not None
 
-    def build(self, node: Any, path: Path, depth: int) -> Any:
-        line = node.start_mark.line + 1
-        self._lines[path] = line
-        self._count += 1
-        if depth > _NESTING_MAX:
-            raise SyntaxProblem(line, f"nested deeper than {_NESTING_MAX} levels")
-        if self._count > _NODES_MAX:
-            # Nested aliases can expand to more values than fit into memory.
-            raise SyntaxProblem(line, f"more than {_NODES_MAX} values")
-        if isinstance(node, yaml.CollectionNode) and node.tag not in _COLLECTION_TAGS:
-            raise SyntaxProblem(line, f"unknown tag {node.tag!r}")
-        if isinstance(node, yaml.ScalarNode):
-            if node.tag in _STRING_TAGS:
-                return node.value
-            try:
-                return self._loader.construct_object(node, deep=True)
-            except (ValueError, OverflowError) as error:
-                raise SyntaxProblem(line, f"not a value: {error}") from error
-        if isinstance(node, yaml.SequenceNode):
-            return [self.build(item, (*path, index), depth + 1) for index, item in enumerate(node.value)]
-        mapping: dict[Any, Any] = {}
-        self._loader.flatten_mapping(node)
-        for key_node, value_node in node.value:
-            if not isinstance(key_node, yaml.ScalarNode):
-                raise SyntaxProblem(key_node.start_mark.line + 1, "a key must be a scalar")
-            key = self.build(key_node, path, depth + 1)
-            if key in mapping:
-                self._repeated.append((key_node.start_mark.line + 1, str(key)))
-            mapping[key] = self.build(value_node, (*path, str(key)), depth + 1)
-            self._lines[(*path, str(key))] = key_node.start_mark.line + 1
-        self._lines[path] = line
-        return mapping
+
+def documents(text: str, unquoted: Unquoted = Unquoted.AS_KUBECTL) -> Iterator[Document]:
+    """Yield the documents of a YAML or JSON text, except for empty ones.
+
+    Raises:
+        SyntaxProblem: the text is neither; `LimitExceeded` if it has too many values or levels.
+    """
+    # Counting the values themselves would take seconds.
+    for separator, name in (("\n", "lines"), (",", "commas")):
+        if text.count(separator) > VALUES_MAX:
+            raise LimitExceeded(1, f"more than {VALUES_MAX:,} {name}; split the file")
+    if _BOM in text:
+        text = _BOM_OF_PART.sub(r"\1", text.removeprefix(_BOM))
+    yield from _json_or_flow_style(text, unquoted) if is_json(text) else yaml_reader.documents(text, unquoted)
+
+
+def _json_or_flow_style(text: str, unquoted: Unquoted) -> list[Document]:
+    try:
+        return json_reader.documents(text)
+    except LimitExceeded:
+        raise
+    except SyntaxProblem as as_json:
+        try:
+            return list(yaml_reader.documents(text, unquoted))
+        except SyntaxProblem as as_yaml:
+            # The reader that came further knows the format.
+            is_yaml = isinstance(as_yaml, LimitExceeded) or as_yaml.line > as_json.line + 1
+            raise (as_yaml if is_yaml else as_json) from None
+
+
+def load(text: str, unquoted: Unquoted = Unquoted.AS_KUBECTL) -> Any:
+    """Return the data of a text with one document; None if it is empty.
+
+    Raises:
+        SyntaxProblem: as `documents`, or there is a second document.
+    """
+    found = documents(text, unquoted)
+    first, second = next(found, None), next(found, None)
+    if second is not None:
+        raise SyntaxProblem(second.line, "a second document begins here, and only one is possible")
+    return first.data if first is not None else None
+
+
+def load_file(path: Path, unquoted: Unquoted = Unquoted.AS_KUBECTL) -> Any:
+    """Return the data of a file with one document; None if it is empty.
+
+    Raises:
+        UnreadableText: it is too large, or not text.
+        SyntaxProblem: as `load`.
+        OSError: it cannot be read.
+    """
+    return load(read_file(path), unquoted)
+
+
+class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
+    """Writes multi-line strings as blocks, and no aliases."""
+
+    def ignore_aliases(self, data: Any) -> bool:
+        """Write values in full instead of aliases."""
+        return True
+
+
+def _represent_string(dumper: Any, value: str) -> Any:
+    # The emitter adds quotes for YAML 1.1, so that earlier releases and other tools read the same.
+    if _NEEDS_ESCAPES.search(value) or (value.startswith("\t") and "\n" in value):
+        style = '"'
+    else:
+        style = "|" if "\n" in value else "" if isinstance(scalars.resolve(value), str) else "'"
+    return dumper.represent_scalar("tag:yaml.org,2002:str", value, style=style or None)
+
+
+_Dumper.add_representer(str, _represent_string)
+
+
+def dump(documents: Iterable[Any]) -> str:
+    """Return plain data as YAML, one document each."""
+    dumped: str = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
+    return dumped

@@ -22,7 +22,7 @@ MANIFEST = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\ndata: {%s}\n"
 
 async def test_a_manifest_replaces_everything(api: Api, steer: Steer) -> None:
     await api.configmaps.create(config_map("a", x="1", y="2"))
-    assert await steer.ok("replace", "-f", "-", stdin=MANIFEST % ("a", "y: '3'")) == "configmap/a replaced\n"
+    assert await steer.ok("replace", "-f", "-", stdin=MANIFEST % ("a", "'y': '3'")) == "configmap/a replaced\n"
     assert dict((await api.configmaps.get("a")).data) == {"y": "3"}
     assert (await steer("replace", "-f", "-", stdin=MANIFEST % ("b", ""))).code == 4
     text = await steer.ok("get", "cm", "a", "-o", "yaml")
@@ -114,17 +114,17 @@ async def test_a_patch_that_does_not_fit(api: Api, steer: Steer) -> None:
 
 
 async def test_diff_shows_what_apply_would_change(api: Api, steer: Steer) -> None:
-    path = steer.write("a.yaml", MANIFEST % ("a", "x: '1', y: '2'"))
+    path = steer.write("a.yaml", MANIFEST % ("a", "x: '1', w: '2'"))
     fresh = await steer("diff", "-f", path)
     assert fresh.code == 1
     assert "+  x: '1'" in fresh.out
     await steer.ok("apply", "-f", path)
     same = await steer("diff", "-f", path)
     assert (same.code, same.out) == (0, "")
-    steer.write("a.yaml", MANIFEST % ("a", "x: '1', y: '3'"))
+    steer.write("a.yaml", MANIFEST % ("a", "x: '1', w: '3'"))
     done = await steer("diff", "-f", path)
     assert done.code == 1
-    assert "-  y: '2'\n+  y: '3'\n" in done.out
+    assert "-  w: '2'\n+  w: '3'\n" in done.out
     assert "\x1b" not in done.out
     assert "managedFields" not in done.out
     assert dict((await api.configmaps.get("a")).data)["y"] == "2"
