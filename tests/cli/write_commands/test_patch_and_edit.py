@@ -127,7 +127,7 @@ async def test_diff_shows_what_apply_would_change(api: Api, steer: Steer) -> Non
     assert "-  w: '2'\n+  w: '3'\n" in done.out
     assert "\x1b" not in done.out
     assert "managedFields" not in done.out
-    assert dict((await api.configmaps.get("a")).data)["y"] == "2"
+    assert dict((await api.configmaps.get("a")).data)["w"] == "2"
 
 
 async def test_diff_uses_an_external_program(steer: Steer) -> None:
