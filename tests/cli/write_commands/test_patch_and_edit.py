@@ -72,10 +72,10 @@ async def test_patches_of_parts(api: Api, steer: Steer) -> None:
 async def test_a_patch_of_several_objects_and_in_a_dry_run(api: Api, steer: Steer) -> None:
     for name in ("a", "b"):
         await api.configmaps.create(config_map(name))
-    out = await steer.ok("patch", "cm", "a", "b", "--type", "merge", "-p", "data: {x: y}", "--dry-run")
+    out = await steer.ok("patch", "cm", "a", "b", "--type", "merge", "-p", "data: {x: w}", "--dry-run")
     assert out == "configmap/a patched (server dry run)\nconfigmap/b patched (server dry run)\n"
-    shown = await steer.json("patch", "cm/a", "--type", "merge", "-p", "data: {x: y}", "--dry-run=client")
-    assert shown["data"] == {"x": "y"}
+    shown = await steer.json("patch", "cm/a", "--type", "merge", "-p", "data: {x: w}", "--dry-run=client")
+    assert shown["data"] == {"x": "w"}
     assert not (await api.configmaps.get("a")).data
 
 
@@ -163,8 +163,8 @@ def runs(steer: Steer) -> int:
 
 
 async def test_an_object_is_edited(api: Api, steer: Steer) -> None:
-    await api.configmaps.create(config_map("a", x="1", y="2"))
-    changed = await steer("edit", "cm", "a", env=editor(steer, "sed -i 's/x: .1./x: one/; /y:/d' $1"))
+    await api.configmaps.create(config_map("a", x="1", w="2"))
+    changed = await steer("edit", "cm", "a", env=editor(steer, "sed -i 's/x: .1./x: one/; / w:/d' $1"))
     assert (changed.code, changed.out) == (0, "configmap/a edited\n"), changed
     assert dict((await api.configmaps.get("a")).data) == {"x": "one"}
     assert "managedFields" not in (steer.folder / "last").read_text()
