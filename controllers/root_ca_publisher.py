@@ -14,6 +14,7 @@ from steersman.core.v1.namespace_pb2 import Namespace
 
 MANAGER = "root-ca-cert-publisher"
 NAME, FILE = "kube-root-ca.crt", "ca.crt"
+DESCRIPTION = "The certificate authority with which pods verify the apiserver."
 # The CA's certificate is renewed every few years, and the old one stays valid for years afterwards.
 READ_AGAIN_S = 86400.0
 
@@ -47,6 +48,7 @@ class RootCAPublisher:
             return again
         wanted = ConfigMap(data={FILE: self._authority})
         wanted.metadata.name, wanted.metadata.namespace = NAME, key.name
+        wanted.metadata.annotations["kubernetes.io/description"] = DESCRIPTION
         try:
             if known is None:
                 await self._api.configmaps.create(wanted, field_manager=MANAGER)

@@ -7,6 +7,7 @@ from typing import Any
 from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import workload as defaulting
+from steersman.rules.revisions import REVISION
 from steersman.rules.validation.workloads import workload as validation
 from typing_extensions import override
 
@@ -34,3 +35,12 @@ class DeploymentStrategy(Strategy):
     @override
     def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
         return validation.deployment_status(new, old)
+
+    @override
+    def bumps_generation(self, new: Any, old: Any) -> bool:
+        # The controller copies annotations to the new ReplicaSet, and writes the revision itself.
+        return super().bumps_generation(new, old) or _copied_annotations(new) != _copied_annotations(old)
+
+
+def _copied_annotations(deployment: Deployment) -> dict[str, str]:
+    return {key: value for key, value in deployment.metadata.annotations.items() if key != REVISION}

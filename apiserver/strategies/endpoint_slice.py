@@ -20,6 +20,10 @@ class EndpointSliceStrategy(Strategy):
     message = EndpointSlice
 
     @override
+    def prepare_create(self, obj: Any) -> None:
+        obj.metadata.generation = 1
+
+    @override
     def default(self, obj: Any) -> None:
         defaulting.endpoint_slice(obj)
 

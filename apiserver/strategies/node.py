@@ -30,6 +30,9 @@ class NodeStrategy(Strategy):
             obj.spec.pod_cidrs.append(obj.spec.pod_cidr)
         elif obj.spec.pod_cidrs and not obj.spec.pod_cidr:
             obj.spec.pod_cidr = obj.spec.pod_cidrs[0]
+        if not obj.status.allocatable:
+            for name, amount in obj.status.capacity.items():
+                obj.status.allocatable[name] = amount.value
 
     @override
     def validate(self, obj: Any) -> list[FieldViolation]:

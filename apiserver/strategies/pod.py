@@ -62,7 +62,10 @@ class PodStrategy(Strategy):
         status.qos_class = self._qos_classes.get(spec, lambda: qos_class(spec))
         if spec.scheduling_gates:
             message = "scheduling waits until all schedulingGates are removed"
-            status.conditions.add(type="PodScheduled", status="False", reason="SchedulingGated", message=message)
+            gated = status.conditions.add(
+                type="PodScheduled", status="False", reason="SchedulingGated", message=message
+            )
+            gated.last_transition_time.CopyFrom(obj.metadata.creation_timestamp)
         defaulting.label_keys(obj)
 
     @override

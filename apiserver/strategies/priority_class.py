@@ -25,6 +25,10 @@ class PriorityClassStrategy(Strategy):
         return obj if obj.global_default else None
 
     @override
+    def prepare_create(self, obj: Any) -> None:
+        obj.metadata.generation = 1
+
+    @override
     def default(self, obj: Any) -> None:
         defaulting.priority_class(obj)
 

@@ -43,6 +43,8 @@ class ServiceStrategy(Strategy):
         if new.spec.type == "ExternalName":
             new.spec.ClearField("cluster_ip")
             new.spec.ClearField("cluster_ips")
+            if old.spec.type != "ExternalName" and new.spec.internal_traffic_policy == old.spec.internal_traffic_policy:
+                new.spec.ClearField("internal_traffic_policy")
         elif old.spec.cluster_ip and not (new.spec.cluster_ip or new.spec.cluster_ips):
             new.spec.cluster_ip = old.spec.cluster_ip
             new.spec.cluster_ips.extend(old.spec.cluster_ips)

@@ -27,6 +27,10 @@ class MutatingWebhookConfigurationStrategy(Strategy):
         return Webhook.all_of(obj)
 
     @override
+    def prepare_create(self, obj: Any) -> None:
+        obj.metadata.generation = 1
+
+    @override
     def default(self, obj: Any) -> None:
         defaulting.webhooks(obj)
 

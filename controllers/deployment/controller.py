@@ -71,12 +71,9 @@ class DeploymentController:
             changed.status.collision_count += 1
             await self._api.deployments.update_status(changed, field_manager=MANAGER)
             return False
-        self._recorder.event(
-            deployment,
-            "Normal",
-            "ScalingReplicaSet",
-            f"Scaled up replica set {name} from 0 to {replica_set.spec.replicas}",
-        )
+        if replica_set.spec.replicas:
+            text = f"Scaled up replica set {name} from 0 to {replica_set.spec.replicas}"
+            self._recorder.event(deployment, "Normal", "ScalingReplicaSet", text)
         return True
 
     async def _update(self, deployment: Deployment, replica_set: ReplicaSet, was: int) -> None:

@@ -119,7 +119,9 @@ def plan(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> list[Act
         steps = _recreate(deployment, new, old, revision)
     else:
         steps = _roll(deployment, new, old, revision)
-    return steps or _clean_up(deployment, old)
+    # A stuck rollout keeps the history, which it needs for a rollback.
+    is_complete = new is not None and new.status.available_replicas >= deployment.spec.replicas
+    return steps or (_clean_up(deployment, old) if is_complete else [])
 
 
 def _is_scaling(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> bool:

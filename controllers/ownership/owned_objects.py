@@ -213,7 +213,7 @@ class OwnedObjects(Generic[O, M]):
             raise
         except errors.ApiError as error:
             # A new name in each message would make each failure a new status, and so trigger the next attempt at once.
-            if obj.metadata.generate_name:
+            if not obj.metadata.name:
                 name = re.escape(obj.metadata.generate_name)
                 error.message = re.sub(f"({name})[a-z0-9]+", r"\1*", error.message)
             self._recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error.message}")

@@ -73,14 +73,14 @@ def plan(
     if candidates:
         return Bind(min(candidates, key=lambda volume: (volume.size, volume.name)).name)
     if not claim.class_name:
-        return Wait("FailedBinding", "no persistent volumes available for this claim and no storage class is set", True)
+        return Wait("FailedBinding", "no persistent volumes available for this claim and no storage class is set")
     if storage_class is None:
         return Wait("ProvisioningFailed", f'storageclass.storage.k8s.io "{claim.class_name}" not found', True)
     if is_delayed and not claim.selected_node:
         return Wait("WaitForFirstConsumer", "waiting for first consumer to be created before binding")
     if not storage_class.provisions:
         return Wait(
-            "FailedBinding",
+            "ProvisioningFailed",
             f"no persistent volumes available for this claim, and storage class {claim.class_name} provisions none",
             True,
         )

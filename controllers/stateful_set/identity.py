@@ -45,7 +45,6 @@ def claim_name(template: PersistentVolumeClaim, pod_name: str) -> str:
 def pod_for(stateful_set: StatefulSet, ordinal: int, revision: ControllerRevision) -> Pod:
     """Return a new pod of a revision."""
     pod = pod_from(template_of(revision), stateful_set.metadata.name)
-    pod.metadata.generate_name = ""
     pod.metadata.name = f"{stateful_set.metadata.name}-{ordinal}"
     pod.metadata.labels.update({**identity_labels(pod.metadata.name), REVISION_LABEL: label_of(revision)})
     pod.spec.hostname, pod.spec.subdomain = pod.metadata.name, stateful_set.spec.service_name
@@ -102,4 +101,7 @@ def claim_owners(
         owner = OwnerReference(api_version="apps/v1", kind="StatefulSet", name=metadata.name, uid=metadata.uid)
     else:
         return others
+    # An object has at most one controller.
+    if not any(each.controller for each in others):
+        owner.controller = owner.block_owner_deletion = True
     return [*others, owner]

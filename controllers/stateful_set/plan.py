@@ -183,8 +183,7 @@ def status(
         current_replicas=labels.count(revisions.current),
         updated_replicas=labels.count(revisions.update),
     )
-    if stateful_set.status.HasField("collision_count"):
-        result.collision_count = stateful_set.status.collision_count
+    result.collision_count = stateful_set.status.collision_count
     result.conditions.extend(stateful_set.status.conditions)
     wanted = stateful_set.spec.replicas
     is_complete = wanted == result.replicas == result.ready_replicas == result.updated_replicas

@@ -89,6 +89,8 @@ class FailureHandler:
         if condition.status != status:
             condition.last_transition_time.CopyFrom(to_timestamp(self._clock.now(), whole_seconds=True))
         condition.status, condition.reason, condition.message = status, reason, message
+        if not pod.spec.scheduling_gates:
+            condition.observed_generation = pod.metadata.generation
 
     async def _preempt(self, pod: Pod, preemption: Preemption) -> None:
         """Delete the victims, each with its own grace period."""

@@ -182,6 +182,14 @@ def test_old_versions_over_the_limit_are_given_up_oldest_first() -> None:
     assert decided(planning.plan(wanted, sets)) == [("delete", "a:1", 0), ("delete", "b:1", 0)]
 
 
+def test_a_stuck_rollout_keeps_its_history() -> None:
+    wanted = deployment(1, "b:1")
+    wanted.spec.revision_history_limit = 0
+    sets = [replica_set(wanted, "a:1", 0, revision=1, age_s=60), replica_set(wanted, "b:1", 1, revision=2)]
+    sets[1].status.available_replicas = 0
+    assert decided(planning.plan(wanted, sets)) == []
+
+
 def test_going_back_gives_the_old_version_the_newest_number() -> None:
     wanted = deployment(1, "a:1", max_surge=1, max_unavailable=0)
     sets = [replica_set(wanted, "a:1", 0, revision=1, age_s=60), replica_set(wanted, "b:1", 1, revision=2)]

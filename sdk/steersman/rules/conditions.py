@@ -36,6 +36,8 @@ def set_condition(
         found = status.conditions.add(type=name)
     if found.status != value:
         found.last_transition_time.CopyFrom(to_timestamp(now, whole_seconds=True))
+        if found.DESCRIPTOR.name == "JobCondition":
+            found.last_probe_time.CopyFrom(found.last_transition_time)
     found.status, found.reason, found.message = value, reason, message
     if generation is not None:
         found.observed_generation = generation

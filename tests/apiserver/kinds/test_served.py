@@ -48,7 +48,8 @@ async def test_from_its_manifest_to_its_end(api: Api, document: dict[str, Any]) 
     applied = await client.apply(fields, field_manager="test")
     assert applied.metadata.annotations["applied"] == "yes"
     assert await client.apply(fields, field_manager="test") == applied
-    assert applied.metadata.generation == made.metadata.generation, "metadata is no part of the wish"
+    # The annotations of a Deployment are copied to its ReplicaSet.
+    assert applied.metadata.generation == made.metadata.generation + (kind.kind == "Deployment")
     with pytest.raises(errors.AlreadyExists):
         await client.create(wanted)
     await client.delete(name, **where)

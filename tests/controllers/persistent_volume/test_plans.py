@@ -95,7 +95,8 @@ def test_a_claim_that_cannot_be_bound_says_why(wanted: Any, kind: Any, message: 
     step = step_of(wanted, kind=kind)
     assert isinstance(step, Wait)
     assert message in step.message
-    assert step.is_problem
+    # A claim without a class waits for a volume that an administrator may still create.
+    assert step.is_problem == ("no storage class" not in message)
 
 
 @pytest.mark.parametrize(

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import chain
 from typing import Any
 
+from steersman import quantity
 from steersman.meta.v1.values_pb2 import IntOrString
 from steersman.rules.defaults import certificates, volume
 from steersman.rules.defaults.image import pull_policy
@@ -16,6 +18,8 @@ def pod(spec: Any) -> None:
     pod_spec(spec)
     if not spec.HasField("enable_service_links"):
         spec.enable_service_links = True
+    if spec.termination_grace_period_seconds < 0:
+        spec.termination_grace_period_seconds = 1
     if spec.host_network:
         for container in chain(spec.init_containers, spec.containers):
             for port in container.ports:
@@ -81,6 +85,9 @@ def _container(container: Any) -> None:
     if not container.resources.ByteSize():
         # `resources: {}` means the same as no resources, and must not start a rollout.
         container.ClearField("resources")
+    else:
+        _round_up(container.resources.requests)
+        _round_up(container.resources.limits)
     for port in container.ports:
         port.protocol = port.protocol or "TCP"
     for variable in container.env:
@@ -94,6 +101,15 @@ def _container(container: Any) -> None:
         for name in ("post_start", "pre_stop"):
             if container.lifecycle.HasField(name):
                 _http(getattr(container.lifecycle, name))
+
+
+def _round_up(amounts: Any) -> None:
+    """Round canonical quantities up to thousandths."""
+    for amount in amounts.values():
+        if amount.value.endswith(("u", "n")):
+            # Validation reports an invalid quantity.
+            with suppress(quantity.QuantityError):
+                amount.value = quantity.canonical(f"{quantity.milli(amount.value)}m")
 
 
 def _probe(probe: Any) -> None:
@@ -124,6 +140,9 @@ def _volume(source: Any) -> None:
             if not files.HasField("default_mode"):
                 files.default_mode = _MODE
     volume.storage(source)
+    if source.HasField("ephemeral") and source.ephemeral.HasField("volume_claim_template"):
+        claim = source.ephemeral.volume_claim_template.spec
+        claim.volume_mode = claim.volume_mode or "Filesystem"
     if source.HasField("image"):
         source.image.pull_policy = source.image.pull_policy or pull_policy(source.image.reference)
     items = list(source.downward_api.items) if source.HasField("downward_api") else []

@@ -65,6 +65,10 @@ POD_NAMES = frozenset(
     }
 )
 TYPES = ("Container", "Pod", "PersistentVolumeClaim")
+_COUNTED = (
+    *("pods", "resourcequotas", "services", "replicationcontrollers", "secrets", "configmaps"),
+    *("persistentvolumeclaims", "services.nodeports", "services.loadbalancers"),
+)
 _COUNT = re.compile(r"count/[a-z][-a-z0-9]*(?:\.[a-z0-9][-a-z0-9.]*)?")
 
 
@@ -76,6 +80,15 @@ def _amounts(field: str, amounts: Any) -> list[FieldViolation]:
                 found += violation(f"{field}[{name}]", f"{amount.value} is negative")
         except quantity.QuantityError as error:
             found += violation(f"{field}[{name}]", str(error))
+    return found
+
+
+def _counts(hard: Any) -> list[FieldViolation]:
+    """Return the violations in valid amounts that count objects."""
+    found: list[FieldViolation] = []
+    for name, amount in hard.items():
+        if name in _COUNTED and quantity.milli(amount.value) % 1000:
+            found += violation(f"spec.hard[{name}]", f"{amount.value} is not a whole number")
     return found
 
 
@@ -94,7 +107,7 @@ def resource_quota(obj: Any) -> list[FieldViolation]:
         if not name.startswith("count/") and ".storageclass.storage.k8s.io/" in name:
             continue
         found += _quota_name(f"spec.hard[{name}]", name)
-    found += _amounts("spec.hard", obj.spec.hard)
+    found += _amounts("spec.hard", obj.spec.hard) or _counts(obj.spec.hard)
     wanted = [("spec.scopes", scope) for scope in obj.spec.scopes]
     for index, each in enumerate(obj.spec.scope_selector.match_expressions):
         at = f"spec.scopeSelector.matchExpressions[{index}]"

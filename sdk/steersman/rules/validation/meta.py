@@ -40,6 +40,8 @@ def validate(metadata: Any, *, namespaced: bool, name_rule: Names) -> list[Field
     if metadata.finalizers:
         for index, value in enumerate(metadata.finalizers):
             found += names.finalizer(f"metadata.finalizers[{index}]", value)
+        if "orphan" in metadata.finalizers and "foregroundDeletion" in metadata.finalizers:
+            found += violation("metadata.finalizers", "orphan and foregroundDeletion exclude each other")
     if metadata.owner_references:
         found += _owners(metadata.owner_references)
     return found
