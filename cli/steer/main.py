@@ -21,7 +21,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "api-versions": ("api_versions", "List the available API groups and versions"),
     "apply": ("apply", "Apply manifests"),
     "attach": ("attach", "Attach to a running container"),
-    "auth": ("auth", "Inspect authorization: can-i, whoami"),
+    "auth": ("auth", "Inspect authorization: can-i, whoami; reconcile roles"),
     "autoscale": ("autoscale", "Create a HorizontalPodAutoscaler"),
     "certificate": ("certificate", "Approve or deny certificate requests"),
     "cluster-info": ("cluster_info", "Show the cluster's endpoints and node health"),

@@ -19,7 +19,7 @@ from tests.support.cli.cluster import Cluster
 def test_can_i(cluster: Cluster, namespace: str) -> None:
     assert cluster.steer("auth", "can-i", "create", "pods", "-n", namespace) == "yes\n"
     done = cluster.run("auth", "can-i", "delete", "deployments.apps/web", "-n", namespace, "--as", "jo")
-    assert (done.code, done.out.startswith("no")) == (1, True)
+    assert (done.code, done.out) == (1, "no\n")
     done = cluster.run("auth", "can-i", "get", "pods", "--subresource", "log", "--as", "jo", "-q")
     assert (done.code, done.out) == (1, "")
     assert cluster.steer("auth", "can-i", "*", "*", "-A") == "yes\n"

@@ -46,7 +46,7 @@ def test_every_kind_has_a_table(kind: kinds.Kind) -> None:
         ("v1", "PersistentVolume", "ACCESS MODES", "RWO"),
         ("v1", "PersistentVolume", "CAPACITY", "100Gi"),
         ("v1", "Endpoints", "ENDPOINTS", "192.0.2.10:80,192.0.2.10:53,2001:db8::1:80 + 1 more"),
-        ("networking.k8s.io/v1", "Ingress", "HOSTS", "*.example.org,*"),
+        ("networking.k8s.io/v1", "Ingress", "HOSTS", "*.example.org"),
         ("networking.k8s.io/v1", "IngressClass", "NAME", "edge (default)"),
         ("storage.k8s.io/v1", "StorageClass", "NAME", "fast"),
         ("events.k8s.io/v1", "Event", "OBJECT", "pod/web"),

@@ -131,14 +131,9 @@ class TaintEdit:
         )
 
     def applied(self, present: Sequence[Taint]) -> list[Taint]:
-        """Return the resulting taints: the remaining ones in their order, then the new ones."""
-        new = {(taint.key, taint.effect): taint for taint in self.put}
-        kept = [
-            new.pop((taint.key, taint.effect), taint)
-            for taint in present
-            if not {(taint.key, ""), (taint.key, taint.effect)} & self.remove
-        ]
-        return [*kept, *new.values()]
+        """Return the resulting taints: the given ones, then the remaining ones in their order."""
+        gone = self.remove | {(taint.key, taint.effect) for taint in self.put}
+        return [*self.put, *(taint for taint in present if not {(taint.key, ""), (taint.key, taint.effect)} & gone)]
 
 
 def taint_edit(words: Sequence[str]) -> TaintEdit:

@@ -1,12 +1,57 @@
-"""Translation of kubectl's flag syntax to click's."""
+"""Translation of kubectl's flag syntax to click's, and flags that many commands take because kubectl does."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar
 
 import click
+from click.core import ParameterSource
 
 _TRUTH = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
+_VALIDATIONS = {"strict": "strict", "true": "strict", "warn": "warn", "ignore": "ignore", "false": "ignore"}
+F = TypeVar("F", bound=Callable[..., Any])
+T = TypeVar("T")
+
+
+def shared_option(*names: str, **settings: Any) -> Callable[[F], F]:
+    """Return a flag that shared code reads with `shared_value`; the command's function has no parameter for it."""
+
+    def record(ctx: click.Context, param: click.Parameter, value: object) -> None:
+        if ctx.get_parameter_source(str(param.name)) is ParameterSource.COMMANDLINE:
+            ctx.meta[f"{__name__}.{param.name}"] = value
+
+    # Eager, so that the callbacks of other flags see it.
+    return click.option(*names, expose_value=False, is_eager=True, callback=record, **settings)
+
+
+def shared_value(name: str, default: T) -> T:
+    """Return the value of a `shared_option` of the running command, or `default` if it was not given."""
+    ctx = click.get_current_context(silent=True)
+    value: T = default if ctx is None else ctx.meta.get(f"{__name__}.{name}", default)
+    return value
+
+
+def validate_option(command: F) -> F:
+    """`--validate[=strict|warn|ignore]`, which `field_validation` returns."""
+    return shared_option(
+        "--validate",
+        type=click.Choice(list(_VALIDATIONS), case_sensitive=False),
+        default="strict",
+        is_flag=False,
+        flag_value="strict",
+        help="Unknown fields in manifests: strict (true) refuses them; warn and ignore (false) drop them.",
+    )(command)
+
+
+def field_validation() -> str:
+    """Return how the running command treats unknown fields: "strict", "warn" or "ignore"."""
+    return _VALIDATIONS[shared_value("validate", "strict")]
+
+
+def save_config_option(command: F) -> F:
+    """`--save-config`, without effect: `apply` needs no copy of the manifest in the object."""
+    return click.option("--save-config", is_flag=True, expose_value=False, hidden=True)(command)
 
 
 def to_click_flags(params: Sequence[click.Parameter], words: Sequence[str]) -> list[str]:

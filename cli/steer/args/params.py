@@ -9,10 +9,11 @@ import click
 from click.core import ParameterSource
 
 from steer.args import session
-from steer.args.kubectl_flags import to_click_flags
+from steer.args.kubectl_flags import shared_option, to_click_flags
+from steer.args.output_flags import result_option as result_option
 from steer.errors import CommandError
 
-# The default field manager.
+# The field manager of `apply`. Other commands have their own, such as "steer-scale".
 MANAGER = "steer"
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -79,25 +80,36 @@ def dry_run_option(command: F) -> F:
     )(command)
 
 
-def result_option(command: F) -> F:
-    """`-o/--output` of the changed objects."""
-    return click.option("-o", "--output", "fmt", type=click.Choice(["yaml", "json", "name"]), help="Output format.")(
-        command
-    )
-
-
 def manager_option(command: F) -> F:
-    """`--field-manager`: the same for all commands, so that `apply` can revert changes made by `scale` or `edit`."""
+    """`--field-manager`."""
     return click.option(
         "--field-manager",
         "manager",
-        default=MANAGER,
-        show_default=True,
+        callback=lambda ctx, _param, name: name or default_manager(ctx),
         metavar="NAME",
-        help="Name of the manager used to track field ownership.",
+        help="Name of the manager used to track field ownership (default: steer for apply, else steer-COMMAND).",
     )(command)
+
+
+def default_manager(ctx: click.Context) -> str:
+    """Return the field manager of a command; subcommands have the manager of their group."""
+    while ctx.parent is not None and ctx.parent.parent is not None:
+        ctx = ctx.parent
+    return MANAGER if ctx.info_name in ("apply", "diff") else f"{MANAGER}-{ctx.info_name}"
 
 
 def everything_option(command: F) -> F:
     """`--all`."""
     return click.option("--all", "everything", is_flag=True, help="Select all objects of the kind.")(command)
+
+
+def pod_timeout_option(command: F) -> F:
+    """`--pod-running-timeout` of commands that take the pod of a workload."""
+    return shared_option(
+        "--pod-running-timeout", type=DURATION, metavar="DURATION", help="Time to wait if the object has no pod yet."
+    )(command)
+
+
+def quiet_option(command: F) -> F:
+    """`-q/--quiet` of commands that select a pod and a container."""
+    return shared_option("-q", "--quiet", is_flag=True, help="Do not say which pod and container were chosen.")(command)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
+from contextlib import aclosing, suppress
 from typing import TYPE_CHECKING, Any
 
 from steersman.rules.conditions import is_ready
 
 from steer.args import session
+from steer.args.kubectl_flags import shared_value
 from steer.errors import CommandError
 from steer.suggestions import did_you_mean
 
@@ -19,8 +22,9 @@ DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 
 
 def print_note(text: str) -> None:
-    """Print which pod or container was selected, to standard error."""
-    print(text, file=sys.stderr, flush=True)
+    """Print which pod or container was selected, to standard error, unless the command has `--quiet`."""
+    if not shared_value("quiet", False):
+        print(text, file=sys.stderr, flush=True)
 
 
 async def find_pods(api: Api, what: str) -> list[Any]:
@@ -44,9 +48,22 @@ async def find_pods(api: Api, what: str) -> list[Any]:
     if selector is None:
         raise CommandError(f"{what} has no pod selector")
     pods = await api.pods.list(namespace=api.namespace, label_selector=selector)
+    if not pods and (timeout_s := shared_value("pod_running_timeout", 0.0)):
+        pods = await _first_pod(api, selector, timeout_s)
     if not pods:
         raise CommandError(f"{what} has no pods (see steer why {what})")
     return sorted(pods, key=_rank)
+
+
+async def _first_pod(api: Api, selector: str, timeout_s: float) -> list[Any]:
+    """Wait for a running pod that matches; return none after the timeout."""
+    with suppress(TimeoutError):
+        watch = api.pods.watch(namespace=api.namespace, label_selector=selector, field_selector="status.phase=Running")
+        async with asyncio.timeout(timeout_s), aclosing(watch):
+            async for event in watch:
+                if event.object is not None:
+                    return [event.object]
+    return []
 
 
 def _selector_of(obj: Any) -> str | None:

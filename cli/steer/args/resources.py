@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import reduce
+from operator import getitem
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
@@ -11,11 +14,12 @@ from steersman import kinds
 from steersman.client import Api
 
 from steer.args import session
+from steer.args.kubectl_flags import field_validation
 from steer.errors import USAGE, CommandError
 from steer.output.results import ErrorCollector, print_note
 
 if TYPE_CHECKING:
-    from steersman.manifests.files import ManifestReading
+    from steersman.manifests.files import Manifest, ManifestReading
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -145,6 +149,8 @@ def read_manifests(
     from steersman.manifests import files
 
     found = found or files.read_all(filenames, recursive=recursive)
+    if found.rejected and field_validation() != "strict":
+        _drop_unknown_fields(found, filenames)
     for place, what in found.warnings:
         print_note(f"warning: {place}: {what}")
     if found.problems:
@@ -161,6 +167,31 @@ def read_manifests(
     if not targets:
         raise CommandError(f"{', '.join(filenames)}: no objects found")
     return targets
+
+
+def _drop_unknown_fields(found: ManifestReading, filenames: Sequence[str]) -> None:
+    """Accept the manifests that were rejected only for unknown fields, without these fields."""
+    from steersman.manifests import codec
+
+    for item, _ in found.rejected:
+        unknown: list[codec.DataProblem] = []
+        with suppress(codec.DecodeError):
+            codec.decode_object(item.data, on_unknown=unknown.append)
+        for problem in unknown:
+            # The path can differ if the manifest has an older version of its kind; then the error remains.
+            with suppress(LookupError, TypeError):
+                reduce(getitem, problem.path[:-1], item.data).pop(problem.path[-1], None)
+            if field_validation() == "warn":
+                found.warnings.append((item.place((*item.path, *problem.path)), str(problem)))
+    found.decode_rejected()
+
+    def position(manifest: Manifest) -> tuple[int, str, int]:
+        source = manifest.place.source
+        given = (index for index, name in enumerate(filenames) if source.startswith(name.removeprefix("./")))
+        return next(given, len(filenames)), source, manifest.place.line
+
+    # They were added last, but may come before objects that need them.
+    found.manifests.sort(key=position)
 
 
 def _namespace_of(api: Api, kind: kinds.Kind, obj: Any, place: str) -> str:

@@ -15,6 +15,7 @@ import click
 from steersman import kinds
 
 from steer import interrupts
+from steer.args.kubectl_flags import shared_option, shared_value
 from steer.errors import UNREACHABLE, USAGE, CommandError, describe_api_error, report_errors
 
 if TYPE_CHECKING:
@@ -53,8 +54,11 @@ def selector_options(command: F) -> F:
 
 
 def file_options(command: F) -> F:
-    """`-f/--filename` and `-R/--recursive`."""
+    """`-f/--filename`, `-k/--kustomize` and `-R/--recursive`. A kustomization is built into one of the `filenames`."""
     command = click.option("-R", "--recursive", is_flag=True, help="Process the directory given with -f recursively.")(
+        command
+    )
+    command = shared_option("-k", "--kustomize", metavar="DIRECTORY", help="Build the manifests from a kustomization.")(
         command
     )
     return click.option(
@@ -62,9 +66,23 @@ def file_options(command: F) -> F:
         "--filename",
         "filenames",
         multiple=True,
+        callback=_with_kustomization,
         metavar="FILE",
         help="Manifest file, directory, glob pattern or URL, or - for standard input; can be repeated.",
     )(command)
+
+
+def _with_kustomization(ctx: click.Context, _param: click.Parameter, filenames: tuple[str, ...]) -> tuple[str, ...]:
+    directory = shared_value("kustomize", "")
+    if not directory or ctx.resilient_parsing:
+        return filenames
+    if filenames:
+        raise CommandError("-k cannot be combined with -f", USAGE)
+    import tempfile
+
+    from steer.args.kustomization import write_kustomization
+
+    return (write_kustomization(directory, ctx.find_root().with_resource(tempfile.TemporaryDirectory())),)
 
 
 def parse_duration(text: str) -> float:

@@ -47,6 +47,15 @@ def pairs(labels: Any) -> str:
     return ",".join(f"{key}={value}" for key, value in sorted(labels.items())) or "<none>"
 
 
+def label_selector(message: Any) -> str:
+    """Format a `LabelSelector` as `a=b,c in (d,e)`."""
+    from steersman import selectors
+
+    expressions = selectors.of_message(type(message)(match_expressions=message.match_expressions))
+    parts = [pairs(message.match_labels) if message.match_labels else "", str(expressions)]
+    return ",".join(filter(None, parts)) or "<none>"
+
+
 def containers(spec: Any) -> str:
     """Return the container names of a pod spec."""
     return ",".join(container.name for container in spec.containers)
@@ -58,4 +67,5 @@ def images(spec: Any) -> str:
 
 
 NAME = Column("NAME", lambda obj, _: str(obj.metadata.name))
+SELECTOR = Column("SELECTOR", lambda obj, _: label_selector(obj.spec.selector), wide=True)
 AGE = Column("AGE", lambda obj, now: age(obj.metadata.creation_timestamp, now))

@@ -12,7 +12,8 @@ from steersman.rules.conditions import is_ready
 
 from steer.columns import custom
 from steer.columns.access import ACCESS
-from steer.columns.cells import AGE, NAME, Column, age, containers, images, pairs
+from steer.columns.admission import ADMISSION
+from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, images, pairs
 from steer.columns.storage_networking import RESOURCES
 from steer.columns.workloads import WORKLOADS
 
@@ -21,6 +22,8 @@ def pod_status(pod: Any) -> str:
     """Return the status of a pod in one word, as kubectl shows it."""
     if pod.metadata.HasField("deletion_timestamp"):
         return "Terminating"
+    if pod.spec.scheduling_gates:
+        return "SchedulingGated"
     for index, status in enumerate(pod.status.init_container_statuses):
         state = status.state
         if state.HasField("terminated"):
@@ -47,6 +50,12 @@ def _ready(pod: Any, _now: datetime) -> str:
     sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
     statuses = [*pod.status.container_statuses, *(s for s in pod.status.init_container_statuses if s.name in sidecars)]
     return f"{sum(status.ready for status in statuses)}/{len(pod.spec.containers) + len(sidecars)}"
+
+
+def _readiness_gates(pod: Any, _now: datetime) -> str:
+    true = {each.type for each in pod.status.conditions if each.status == "True"}
+    gates = pod.spec.readiness_gates
+    return f"{sum(gate.condition_type in true for gate in gates)}/{len(gates)}" if gates else "<none>"
 
 
 def _restarts(pod: Any, now: datetime) -> str:
@@ -115,6 +124,7 @@ _COLUMNS: dict[str, list[Column]] = {
         Column("IP", lambda pod, _: pod.status.pod_ip or "<none>", wide=True),
         Column("NODE", lambda pod, _: pod.spec.node_name or "<none>", wide=True),
         Column("NOMINATED NODE", lambda pod, _: pod.status.nominated_node_name or "<none>", wide=True),
+        Column("READINESS GATES", _readiness_gates, wide=True),
     ],
     "Node": [
         NAME,
@@ -145,6 +155,7 @@ _COLUMNS: dict[str, list[Column]] = {
         AGE,
         Column("CONTAINERS", lambda d, _: containers(d.spec.template.spec), wide=True),
         Column("IMAGES", lambda d, _: images(d.spec.template.spec), wide=True),
+        SELECTOR,
     ],
     "ReplicaSet": [
         NAME,
@@ -154,6 +165,7 @@ _COLUMNS: dict[str, list[Column]] = {
         AGE,
         Column("CONTAINERS", lambda rs, _: containers(rs.spec.template.spec), wide=True),
         Column("IMAGES", lambda rs, _: images(rs.spec.template.spec), wide=True),
+        SELECTOR,
     ],
     "ConfigMap": [NAME, Column("DATA", lambda c, _: str(len(c.data) + len(c.binary_data))), AGE],
     "Secret": [NAME, Column("TYPE", lambda s, _: s.type), Column("DATA", lambda s, _: str(len(s.data))), AGE],
@@ -176,7 +188,7 @@ _COLUMNS: dict[str, list[Column]] = {
         Column("MESSAGE", lambda event, _: event.message),
     ],
 }
-_COLUMNS |= {**WORKLOADS, **RESOURCES, **ACCESS}
+_COLUMNS |= {**WORKLOADS, **RESOURCES, **ACCESS, **ADMISSION}
 _ANY = [NAME, AGE]
 _NAMESPACE = Column("NAMESPACE", lambda obj, _: str(obj.metadata.namespace))
 

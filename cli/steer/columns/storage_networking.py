@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from steer.columns.cells import AGE, NAME, Column, age, pairs
+from steer.columns.cells import AGE, NAME, Column, age, label_selector, pairs
 
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
 _DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
@@ -31,7 +31,7 @@ def _claim(volume: Any, _now: datetime) -> str:
 
 
 def _hosts(ingress: Any, _now: datetime) -> str:
-    return ",".join(rule.host or "*" for rule in ingress.spec.rules) or "*"
+    return ",".join(rule.host for rule in ingress.spec.rules if rule.host) or "*"
 
 
 def _addresses(ingress: Any, _now: datetime) -> str:
@@ -135,6 +135,8 @@ RESOURCES: dict[str, list[Column]] = {
         Column("ATTACHREQUIRED", lambda d, _: str(bool(d.spec.attach_required)).lower()),
         Column("PODINFOONMOUNT", lambda d, _: str(bool(d.spec.pod_info_on_mount)).lower()),
         Column("STORAGECAPACITY", lambda d, _: str(bool(d.spec.storage_capacity)).lower()),
+        Column("TOKENREQUESTS", lambda d, _: ",".join(each.audience for each in d.spec.token_requests) or "<unset>"),
+        Column("REQUIRESREPUBLISH", lambda d, _: str(bool(d.spec.requires_republish)).lower()),
         Column("MODES", lambda d, _: ",".join(d.spec.volume_lifecycle_modes)),
         AGE,
     ],
@@ -155,7 +157,7 @@ RESOURCES: dict[str, list[Column]] = {
     ],
     "NetworkPolicy": [
         NAME,
-        Column("POD-SELECTOR", lambda p, _: pairs(p.spec.pod_selector.match_labels)),
+        Column("POD-SELECTOR", lambda p, _: label_selector(p.spec.pod_selector)),
         AGE,
     ],
     "Endpoints": [NAME, Column("ENDPOINTS", _endpoints), AGE],

@@ -9,14 +9,18 @@ from steersman.clock import from_timestamp
 from steersman.rules.autoscaling import part_of
 from steersman.rules.conditions import job_end
 
-from steer.columns.cells import AGE, NAME, Column, age, containers, duration, images
+from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, duration, images, label_selector, pairs
 
 _CONTAINERS = Column("CONTAINERS", lambda obj, _: containers(obj.spec.template.spec), wide=True)
 _IMAGES = Column("IMAGES", lambda obj, _: images(obj.spec.template.spec), wide=True)
 
 
-def _selector(labels: Any) -> str:
-    return ",".join(f"{key}={value}" for key, value in sorted(labels.items())) or "<none>"
+def _controller(revision: Any, _now: datetime) -> str:
+    for owner in revision.metadata.owner_references:
+        if owner.controller:
+            group = owner.api_version.rpartition("/")[0]
+            return f"{owner.kind.lower()}{group and '.'}{group}/{owner.name}"
+    return "<none>"
 
 
 def job_status(job: Any, _now: datetime) -> str:
@@ -84,10 +88,11 @@ WORKLOADS: dict[str, list[Column]] = {
         Column("READY", lambda d, _: str(d.status.number_ready)),
         Column("UP-TO-DATE", lambda d, _: str(d.status.updated_number_scheduled)),
         Column("AVAILABLE", lambda d, _: str(d.status.number_available)),
-        Column("NODE SELECTOR", lambda d, _: _selector(d.spec.template.spec.node_selector)),
+        Column("NODE SELECTOR", lambda d, _: pairs(d.spec.template.spec.node_selector)),
         AGE,
         _CONTAINERS,
         _IMAGES,
+        SELECTOR,
     ],
     "StatefulSet": [
         NAME,
@@ -104,15 +109,11 @@ WORKLOADS: dict[str, list[Column]] = {
         AGE,
         _CONTAINERS,
         _IMAGES,
+        Column("SELECTOR", lambda rc, _: pairs(rc.spec.selector), wide=True),
     ],
     "ControllerRevision": [
         NAME,
-        Column(
-            "CONTROLLER",
-            lambda r, _: next(
-                (f"{o.kind.lower()}/{o.name}" for o in r.metadata.owner_references if o.controller), "<none>"
-            ),
-        ),
+        Column("CONTROLLER", _controller),
         Column("REVISION", lambda r, _: str(r.revision)),
         AGE,
     ],
@@ -120,7 +121,7 @@ WORKLOADS: dict[str, list[Column]] = {
         NAME,
         Column("CONTAINERS", lambda t, _: containers(t.template.spec)),
         Column("IMAGES", lambda t, _: images(t.template.spec)),
-        AGE,
+        Column("POD LABELS", lambda t, _: pairs(t.template.metadata.labels)),
     ],
     "Job": [
         NAME,
@@ -130,6 +131,7 @@ WORKLOADS: dict[str, list[Column]] = {
         AGE,
         _CONTAINERS,
         _IMAGES,
+        SELECTOR,
     ],
     "CronJob": [
         NAME,
@@ -139,7 +141,9 @@ WORKLOADS: dict[str, list[Column]] = {
         Column("ACTIVE", lambda c, _: str(len(c.status.active))),
         Column("LAST SCHEDULE", lambda c, now: _since(c.status.last_schedule_time, now)),
         AGE,
+        Column("CONTAINERS", lambda c, _: containers(c.spec.job_template.spec.template.spec), wide=True),
         Column("IMAGES", lambda c, _: images(c.spec.job_template.spec.template.spec), wide=True),
+        Column("SELECTOR", lambda c, _: label_selector(c.spec.job_template.spec.selector), wide=True),
     ],
     "HorizontalPodAutoscaler": [
         NAME,

@@ -65,6 +65,7 @@ def command(
     if categories:
         named = {category.strip() for category in categories.split(",")}
         chosen = [kind for kind in chosen if named <= set(kind.categories)]
+    chosen.sort(key=lambda kind: (kind.group, kind.plural))
     if sort_by is not None:
         chosen.sort(key=lambda kind: kind.plural if sort_by == "name" else kind.kind)
     if fmt == "name":

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tempfile
 from typing import Any
 
 import click
@@ -10,7 +9,7 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.cascade import POLICIES, cascade_option
-from steer.args.kustomization import write_kustomization
+from steer.args.kubectl_flags import validate_option
 from steer.args.params import DURATION, Command, dry_run_option, everything_option, manager_option, result_option
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
@@ -32,9 +31,6 @@ Examples:
 
 @click.command(cls=Command, epilog=EPILOG)
 @session.file_options
-@click.option(
-    "-k", "--kustomize", "kustomization", metavar="DIRECTORY", help="Build and apply a kustomization directory."
-)
 @session.namespace_option
 @click.option("-l", "--selector", default="", metavar="SELECTOR", help="Apply only objects whose labels match.")
 @click.option(
@@ -73,12 +69,12 @@ Examples:
 @manager_option
 @dry_run_option
 @result_option
+@validate_option
 @click.pass_context
 def command(
     ctx: click.Context,
     filenames: tuple[str, ...],
     recursive: bool,
-    kustomization: str | None,
     namespace: str | None,
     selector: str,
     server_side: bool,
@@ -104,7 +100,7 @@ def command(
 
     An invalid or rejected manifest does not stop the others; the exit code then is not 0.
     """
-    if bool(filenames) == bool(kustomization):
+    if not filenames:
         raise CommandError("nothing to apply: specify -f FILE or -k DIRECTORY", USAGE)
     if prune and bool(selector) == everything:
         raise CommandError("--prune requires either -l SELECTOR or --all", USAGE)
@@ -134,17 +130,16 @@ def command(
         from steersman import selectors
         from steersman.manifests import files
 
-        sources = (write_kustomization(kustomization, scratch),) if kustomization else filenames
         kinds_to_prune = ops_prune.parse_allowlist(allowlist)
         query = selectors.parse(selector)
         results, failures = Results(fmt, dry_run), ErrorCollector()
         applier = Applier(api, manager, dry_run, force_conflicts, overwrite and not server_side, subresource or "")
         applied: list[Any] = []
-        found = files.read_all(sources, recursive=recursive)
+        found = files.read_all(filenames, recursive=recursive)
         if found.rejected:
             # Their definitions may be in the same manifests.
             await applier.define_kinds(found)
-        targets = read_manifests(api, sources, failures=failures, found=found)
+        targets = read_manifests(api, filenames, failures=failures, found=found)
         for target in targets:
             if query.matches(target.manifest.metadata.labels):
                 with failures.collect():
@@ -168,8 +163,7 @@ def command(
         results.close()
         return failures.code
 
-    with tempfile.TemporaryDirectory() as scratch:
-        raise SystemExit(session.run(ctx, namespace, work))
+    raise SystemExit(session.run(ctx, namespace, work))
 
 
 async def _list(api: Api, kinds: list[Any], namespaces: list[str], selector: str) -> list[Any]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from steer.args import session
-from steer.args.params import Command
+from steer.args.params import Command, pod_timeout_option, quiet_option
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -32,6 +32,8 @@ Examples:
 @click.option("-i", "--stdin", is_flag=True, help="Pass stdin to the container.")
 @click.option("-t", "--tty", is_flag=True, help="Stdin is a terminal.")
 @session.namespace_option
+@pod_timeout_option
+@quiet_option
 @click.pass_context
 def command(ctx: click.Context, what: str, container: str, stdin: bool, tty: bool, namespace: str | None) -> None:
     """Attach to a process that is already running inside a container."""

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from steer.args import session
-from steer.args.params import Command, Group
+from steer.args.params import Command, Group, dry_run_option, manager_option, result_option
+from steer.args.resources import Target, read_manifests
 from steer.errors import FAILED, USAGE, CommandError, print_error
+from steer.ops import rbac_reconcile
 from steer.output import printers
+from steer.output.results import ErrorCollector, Results, print_data, print_note
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -59,7 +64,9 @@ def can_i(
             return True
         answer = await _ask(api, words, "" if all_namespaces else api.namespace, subresource)
         if not quiet:
-            printers.write("yes" if answer.allowed else "no" + (f" - {answer.reason}" if answer.reason else ""))
+            printers.write("yes" if answer.allowed else "no")
+            if answer.reason and not answer.allowed and sys.stdout.isatty():
+                print_note(answer.reason)
         return bool(answer.allowed)
 
     if not session.run(ctx, namespace, work):
@@ -140,7 +147,7 @@ def _bracketed(values: Any) -> str:
 @command.command(
     "whoami", cls=Command, epilog="\b\nExamples:\n  steer auth whoami\n  steer auth whoami --as jo -o yaml"
 )
-@click.option("-o", "--output", "fmt", type=click.Choice(["yaml", "json"]), help="Output format.")
+@result_option
 @click.pass_context
 def whoami(ctx: click.Context, fmt: str | None) -> None:
     """Print the username, UID and groups that the apiserver authenticated."""
@@ -153,7 +160,7 @@ def whoami(ctx: click.Context, fmt: str | None) -> None:
         answer = await auth_reviews.ask(api, SelfSubjectReview())
         if fmt is not None:
             head = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
-            printers.write(printers.format_data({**head, **codec.encode(answer)}, fmt))
+            print_data({**head, **codec.encode(answer)}, fmt)
             return
         user = answer.status.user_info
         rows = [["Username", user.username]]
@@ -163,3 +170,70 @@ def whoami(ctx: click.Context, fmt: str | None) -> None:
         printers.write(printers.format_table(["ATTRIBUTE", "VALUE"], rows))
 
     session.run(ctx, None, work)
+
+
+@command.command("reconcile", cls=Command, epilog="\b\nExamples:\n  steer auth reconcile -f roles.yaml")
+@session.file_options
+@session.namespace_option
+@click.option("--remove-extra-permissions", is_flag=True, help="Remove rules that the manifests lack.")
+@click.option("--remove-extra-subjects", is_flag=True, help="Remove subjects that the manifests lack.")
+@manager_option
+@dry_run_option
+@result_option
+@click.pass_context
+def reconcile(
+    ctx: click.Context,
+    filenames: tuple[str, ...],
+    recursive: bool,
+    namespace: str | None,
+    remove_extra_permissions: bool,
+    remove_extra_subjects: bool,
+    manager: str,
+    dry_run: str,
+    fmt: str | None,
+) -> None:
+    """Create the roles and bindings of manifests, or add their missing rules and subjects.
+
+    A binding whose role has changed is deleted and created again. Objects of other kinds are skipped.
+    """
+    if not filenames:
+        raise CommandError("nothing to reconcile: specify -f FILE", USAGE)
+
+    async def reconcile_one(api: Api, target: Target) -> Any:
+        from steersman import errors
+        from steersman.manifests import codec
+        from steersman.rules.defaults import rbac
+
+        client, obj, is_dry = api.resource(target.kind), target.manifest, dry_run != "none"
+        try:
+            live = await target.fetch(api)
+        except errors.NotFound:
+            return await client.create(obj, field_manager=manager, dry_run=is_dry)
+        if target.kind.kind.endswith("Binding"):
+            rbac.binding(obj)
+        present, wanted = codec.encode(live), codec.encode(obj)
+        if rbac_reconcile.is_protected(present):
+            print_note(f"warning: {target} is skipped, because its annotation {rbac_reconcile.AUTOUPDATE} is false")
+            return live
+        if rbac_reconcile.changes_role(present, wanted):
+            # Admission comes before the check for an existing name: a refused binding leaves the old one.
+            with suppress(errors.AlreadyExists):
+                await client.create(obj, dry_run=True)
+            await client.delete(live, dry_run=is_dry)
+            return obj if is_dry else await client.create(obj, field_manager=manager)
+        data = rbac_reconcile.reconciled(
+            present, wanted, remove_permissions=remove_extra_permissions, remove_subjects=remove_extra_subjects
+        )
+        changed = codec.decode(type(live), data)
+        return live if changed == live else await client.update(changed, field_manager=manager, dry_run=is_dry)
+
+    async def work(api: Api) -> int:
+        results, failures = Results(fmt, dry_run), ErrorCollector()
+        for target in read_manifests(api, filenames, recursive=recursive):
+            if target.kind.kind in rbac_reconcile.KINDS:
+                with failures.collect():
+                    results.show(await reconcile_one(api, target), "reconciled")
+        results.close()
+        return failures.code
+
+    raise SystemExit(session.run(ctx, namespace, work))

@@ -8,6 +8,7 @@ import click
 from steersman.client import Api
 
 from steer.args import session
+from steer.args.kubectl_flags import save_config_option
 from steer.args.params import Command, dry_run_option, manager_option, result_option
 from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.errors import USAGE, CommandError
@@ -46,6 +47,7 @@ Examples:
 @manager_option
 @dry_run_option
 @result_option
+@save_config_option
 @click.pass_context
 def command(
     ctx: click.Context,

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import click
 from steersman.client import Api
 
 from steer.args import session
-from steer.args.params import Group
+from steer.args.params import Group, result_option
+from steer.args.resources import ResourceArgs, resolve
+from steer.errors import USAGE, CommandError
 from steer.output.results import ErrorCollector, Results
 
 EPILOG = """\b
@@ -17,7 +20,11 @@ Examples:
   steer certificate approve csr-x7kd2
   steer certificate deny csr-x7kd2
 """
-NAMES = click.argument("names", nargs=-1, required=True, metavar="NAME...")
+
+
+def _options(function: Callable[..., None]) -> Callable[..., None]:
+    names = click.argument("names", nargs=-1, metavar="NAME...")
+    return names(session.file_options(result_option(click.pass_context(function))))
 
 
 @click.group(cls=Group, epilog=EPILOG)
@@ -29,35 +36,46 @@ def command() -> None:
 
 
 @command.command("approve", epilog="\b\nExamples:\n  steer certificate approve csr-x7kd2")
-@NAMES
-@click.pass_context
-def approve(ctx: click.Context, names: tuple[str, ...]) -> None:
+@_options
+def approve(ctx: click.Context, names: tuple[str, ...], **flags: Any) -> None:
     """Approve certificate signing requests, so that the signer issues the certificates."""
-    _decide(ctx, names, "Approved", "approved")
+    _decide(ctx, names, "Approved", "approved", **flags)
 
 
 @command.command("deny", epilog="\b\nExamples:\n  steer certificate deny csr-x7kd2")
-@NAMES
-@click.pass_context
-def deny(ctx: click.Context, names: tuple[str, ...]) -> None:
+@_options
+def deny(ctx: click.Context, names: tuple[str, ...], **flags: Any) -> None:
     """Deny certificate signing requests. This is final."""
-    _decide(ctx, names, "Denied", "denied")
+    _decide(ctx, names, "Denied", "denied", **flags)
 
 
-def _decide(ctx: click.Context, names: tuple[str, ...], decision: str, done: str) -> None:
+def _decide(
+    ctx: click.Context,
+    names: tuple[str, ...],
+    decision: str,
+    done: str,
+    filenames: tuple[str, ...],
+    recursive: bool,
+    fmt: str | None,
+) -> None:
+    words = [name if "/" in name else f"csr/{name}" for name in names]
+
     async def work(api: Api) -> int:
         from steersman import auth_reviews
 
-        results, failures = Results(), ErrorCollector()
-        for name in names:
+        results, failures = Results(fmt), ErrorCollector()
+        for target in await resolve(api, ResourceArgs(words, filenames, recursive)):
             with failures.collect():
-                request: Any = await api.certificatesigningrequests.get(name.removeprefix("csr/"))
+                if target.kind.kind != "CertificateSigningRequest":
+                    raise CommandError(f"{target} is not a CertificateSigningRequest", USAGE)
+                request: Any = await target.fetch(api)
                 if any(condition.type == decision for condition in request.status.conditions):
                     results.show(request, f"already {done}")
                     continue
                 message = f"This request was {done} by steer certificate {'approve' if done == 'approved' else 'deny'}."
                 decided = await auth_reviews.decide(api, request, decision, reason=f"Steer{decision}", message=message)
                 results.show(decided, done)
+        results.close()
         return failures.code
 
     raise SystemExit(session.run(ctx, None, work))

@@ -10,13 +10,14 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.key_value_files import entries, read
+from steer.args.kubectl_flags import save_config_option, validate_option
 from steer.args.params import DURATION, Command, Group, dry_run_option, explicit_value, manager_option, result_option
 from steer.args.resources import read_manifests
 from steer.errors import USAGE, CommandError
 from steer.generators import Data, access, configuration, networking, policies, workloads
 from steer.ops.create_generated import create_command, create_object, create_options
 from steer.ops.exports import portable_object
-from steer.output.results import ErrorCollector, Results
+from steer.output.results import ErrorCollector, Results, print_data
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -32,15 +33,21 @@ Examples:
 
 @click.group(cls=Group, invoke_without_command=True, epilog=EPILOG, subcommand_metavar="[KIND NAME ...]")
 @session.file_options
+@click.option(
+    "-l", "--selector", default="", metavar="SELECTOR", help="With -f: create only objects whose labels match."
+)
 @session.namespace_option
 @manager_option
 @dry_run_option
 @result_option
+@save_config_option
+@validate_option
 @click.pass_context
 def command(
     ctx: click.Context,
     filenames: tuple[str, ...],
     recursive: bool,
+    selector: str,
     namespace: str | None,
     manager: str,
     dry_run: str,
@@ -55,8 +62,13 @@ def command(
         raise CommandError("nothing to create: specify -f FILE, or a kind and a name (see steer create --help)", USAGE)
 
     async def work(api: Api) -> int:
+        from steersman import selectors
+
+        query = selectors.parse(selector)
         results, failures = Results(fmt, dry_run), ErrorCollector()
         for target in read_manifests(api, filenames, recursive=recursive, failures=failures):
+            if not query.matches(target.manifest.metadata.labels):
+                continue
             with failures.collect():
                 made = portable_object(target.manifest)
                 if dry_run != "client":
@@ -93,6 +105,7 @@ ENV_FILES = click.option(
     metavar="PATH",
     help="File with lines of the form KEY=VALUE, each of which becomes an entry; can be repeated.",
 )
+APPEND_HASH = click.option("--append-hash", is_flag=True, help="Append a hash of the content to the name.")
 
 
 def _several(name: str, help: str, metavar: str = "NAME", key: str = "") -> Callable[[F], F]:
@@ -199,9 +212,16 @@ def cronjob(name: str, image: str, schedule: str, restart: str, words: tuple[str
 @LITERALS
 @FILES
 @ENV_FILES
-def configmap(name: str, literals: tuple[str, ...], files: tuple[str, ...], env_files: tuple[str, ...]) -> Data:
+@APPEND_HASH
+def configmap(
+    name: str, literals: tuple[str, ...], files: tuple[str, ...], env_files: tuple[str, ...], append_hash: bool
+) -> Data:
     """Create a ConfigMap from literals and files."""
-    return configuration.config_map(name, entries(literals, files, env_files))
+    return _named(configuration.config_map(name, entries(literals, files, env_files)), append_hash)
+
+
+def _named(data: Data, append_hash: bool) -> Data:
+    return configuration.with_hash(data) if append_hash else data
 
 
 @command.group(
@@ -229,20 +249,27 @@ def secret() -> None:
 @FILES
 @ENV_FILES
 @_text("--type", "Type of the Secret (default: Opaque).", "TYPE")
+@APPEND_HASH
 def generic(
-    name: str, literals: tuple[str, ...], files: tuple[str, ...], env_files: tuple[str, ...], type: str
+    name: str,
+    literals: tuple[str, ...],
+    files: tuple[str, ...],
+    env_files: tuple[str, ...],
+    type: str,
+    append_hash: bool,
 ) -> Data:
     """Create a Secret from literals and files."""
-    return configuration.secret(name, entries(literals, files, env_files), type)
+    return _named(configuration.secret(name, entries(literals, files, env_files), type), append_hash)
 
 
 @create_command(secret, "tls", examples="  steer create secret tls shop --cert shop.crt --key shop.key\n")
 @NAME
 @click.option("--cert", required=True, metavar="FILE", help="PEM file with the certificate.")
 @click.option("--key", required=True, metavar="FILE", help="PEM file with its private key.")
-def tls(name: str, cert: str, key: str) -> Data:
+@APPEND_HASH
+def tls(name: str, cert: str, key: str, append_hash: bool) -> Data:
     """Create a TLS Secret. The key must match the certificate."""
-    return configuration.tls_secret(name, read(cert, "--cert"), read(key, "--key"))
+    return _named(configuration.tls_secret(name, read(cert, "--cert"), read(key, "--key")), append_hash)
 
 
 @create_command(
@@ -260,14 +287,29 @@ def tls(name: str, cert: str, key: str) -> Data:
     metavar="HOST",
     help="Address of the registry.",
 )
-@click.option("--docker-username", required=True, metavar="NAME", help="Username for the registry.")
-@click.option("--docker-password", required=True, metavar="PASSWORD", help="Password for the registry.")
+@click.option("--docker-username", default="", metavar="NAME", help="Username for the registry.")
+@click.option("--docker-password", default="", metavar="PASSWORD", help="Password for the registry.")
 @_text("--docker-email", "Email address for the registry.", "ADDRESS")
+@_text("--from-file", "Docker's config.json, in place of the other flags.", "[.dockerconfigjson=]PATH", "file")
+@APPEND_HASH
 def docker_registry(
-    name: str, docker_server: str, docker_username: str, docker_password: str, docker_email: str
+    name: str,
+    docker_server: str,
+    docker_username: str,
+    docker_password: str,
+    docker_email: str,
+    file: str,
+    append_hash: bool,
 ) -> Data:
     """Create a Secret with the credentials of an image registry."""
-    return configuration.registry_secret(name, docker_server, docker_username, docker_password, docker_email)
+    if file and not (docker_username or docker_password):
+        content = read(file.removeprefix(".dockerconfigjson="), "--from-file")
+        made = configuration.secret(name, {".dockerconfigjson": content}, "kubernetes.io/dockerconfigjson")
+    elif docker_username and docker_password and not file:
+        made = configuration.registry_secret(name, docker_server, docker_username, docker_password, docker_email)
+    else:
+        raise CommandError("specify either --docker-username and --docker-password, or --from-file", USAGE)
+    return _named(made, append_hash)
 
 
 # --- networking -----------------------------------------------------------------------------------------------------
@@ -495,9 +537,7 @@ Examples:
 @_text("--bound-object-name", "Name of the object to bind the token to.")
 @_text("--bound-object-uid", "UID of the object to bind the token to.", "UID")
 @session.namespace_option
-@click.option(
-    "-o", "--output", "fmt", type=click.Choice(["json", "yaml"]), help="Output format; prints the whole TokenRequest."
-)
+@result_option
 @click.pass_context
 def token(
     ctx: click.Context,
@@ -510,7 +550,7 @@ def token(
     namespace: str | None,
     fmt: str | None,
 ) -> None:
-    """Request a service account token. It is printed and not stored."""
+    """Request a service account token. It is printed, with -o as a whole TokenRequest, and not stored."""
     from steersman.authentication.v1.token_request_pb2 import TokenRequest
     from steersman.core.v1.service_account_pb2 import ServiceAccountTokenRequest
     from steersman.manifests import codec
@@ -539,12 +579,7 @@ def token(
     if fmt is None:
         click.echo(answer.status.token)
         return
-    import json
-
-    from steersman.manifests import files
-
-    data = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", **codec.encode(answer)}
-    click.echo(json.dumps(data, indent=2) if fmt == "json" else files.yaml_of([data]).rstrip("\n"))
+    print_data({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", **codec.encode(answer)}, fmt)
 
 
 # --- policies -------------------------------------------------------------------------------------------------------

@@ -85,6 +85,16 @@ _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
     help="With --copy-to: keep the labels, so that Services and controllers select the copy.",
 )
 @click.option("--keep-probes", is_flag=True, help="With --copy-to: keep the probes.")
+@click.option("--keep-liveness", is_flag=True, help="With --copy-to: keep the liveness probes.")
+@click.option("--keep-readiness", is_flag=True, help="With --copy-to: keep the readiness probes.")
+@click.option("--keep-startup", is_flag=True, help="With --copy-to: keep the startup probes.")
+@click.option("--keep-annotations/--no-keep-annotations", default=True, help="With --copy-to: keep the annotations.")
+@click.option(
+    "--keep-init-containers/--no-keep-init-containers", default=True, help="With --copy-to: keep the init containers."
+)
+@click.option(
+    "--image-pull-policy", type=click.Choice(["Always", "IfNotPresent", "Never"]), help="Pull policy of the image."
+)
 @click.option(
     "--pod-running-timeout",
     type=DURATION,
@@ -116,6 +126,12 @@ def command(
     share_processes: bool,
     keep_labels: bool,
     keep_probes: bool,
+    keep_liveness: bool,
+    keep_readiness: bool,
+    keep_startup: bool,
+    keep_annotations: bool,
+    keep_init_containers: bool,
+    image_pull_policy: str | None,
     pod_running_timeout: float,
     quiet: bool,
     namespace: str | None,
@@ -130,7 +146,9 @@ def command(
     if named.kind.kind not in ("Pod", "Node"):
         raise CommandError(f"cannot debug {named.kind.plural}, only pods and nodes", USAGE)
     on_node = named.kind.kind == "Node"
-    if not copy_to and (replace or same_node or images or keep_labels or keep_probes):
+    probes = {"livenessProbe": keep_liveness, "readinessProbe": keep_readiness, "startupProbe": keep_startup}
+    kept_probes = frozenset(name for name, is_kept in probes.items() if is_kept or keep_probes)
+    if not copy_to and (replace or same_node or images or keep_labels or kept_probes):
         raise CommandError("--replace, --same-node, --set-image and --keep-... require --copy-to", USAGE)
     if on_node and (copy_to or target):
         raise CommandError("--copy-to and --target cannot be used with a node", USAGE)
@@ -145,6 +163,7 @@ def command(
         stdin=stdin,
         tty=tty,
         profile=profile or ("sysadmin" if on_node else "general"),
+        pull_policy=image_pull_policy or "",
     )
 
     copy = CopyOptions(
@@ -152,7 +171,9 @@ def command(
         same_node=same_node,
         share_processes=share_processes,
         keep_labels=keep_labels,
-        keep_probes=keep_probes,
+        kept_probes=kept_probes,
+        keep_annotations=keep_annotations,
+        keep_init_containers=keep_init_containers,
         images=dict(pair(word, "--set-image") for word in images),
     )
 

@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.args import session
+from steer.args.output_flags import output_option, shows_managed_fields
 from steer.args.params import Command
 from steer.columns import registry
 from steer.errors import USAGE, CommandError
 from steer.output import get_view, printers
-from steer.output.formats import FORM, OutputFormat
+from steer.output.formats import OutputFormat
 from steer.suggestions import did_you_mean
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ TYPES = ("Normal", "Warning")
 @click.option("--for", "about", metavar="KIND/NAME", help="Show only events about this object.")
 @click.option("--types", default="", metavar="TYPE,...", help="Show only events of these types: Normal, Warning.")
 @click.option("-w", "--watch", is_flag=True, help="Watch for new events after listing.")
-@click.option("-o", "--output", "form", type=FORM, help="Output format.")
+@output_option
 @click.option("--no-headers", is_flag=True, help="Do not print headers.")
 @click.option(
     "--chunk-size",
@@ -55,7 +56,9 @@ def command(
 ) -> None:
     """List events, oldest first."""
     wanted = _types(types)
-    style = get_view.TableOptions(form=form or OutputFormat(), with_namespace=all_namespaces, head=not no_headers)
+    style = get_view.TableOptions(
+        form=form or OutputFormat(), with_namespace=all_namespaces, head=not no_headers, managed=shows_managed_fields()
+    )
 
     async def work(api: Api) -> None:
         from steersman import kinds

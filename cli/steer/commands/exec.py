@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from steer.args import session
-from steer.args.params import Command
+from steer.args.params import Command, pod_timeout_option, quiet_option
 from steer.errors import USAGE, CommandError
 
 if TYPE_CHECKING:
@@ -30,6 +30,8 @@ Examples:
 @click.option("-i", "--stdin", is_flag=True, help="Pass stdin to the container.")
 @click.option("-t", "--tty", is_flag=True, help="Allocate a TTY for the command.")
 @session.namespace_option
+@pod_timeout_option
+@quiet_option
 @click.pass_context
 def command(
     ctx: click.Context,

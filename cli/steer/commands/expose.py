@@ -8,10 +8,12 @@ import click
 from steersman.client import Api
 
 from steer.args import session
+from steer.args.kubectl_flags import save_config_option
 from steer.args.params import Command, dry_run_option, manager_option, result_option
 from steer.args.resources import ResourceArgs, Target, resolve
 from steer.errors import USAGE, CommandError
 from steer.generators import Data, message, networking, pairs
+from steer.ops.create_generated import with_overrides
 from steer.output.results import ErrorCollector, Results
 
 EPILOG = """\b
@@ -60,9 +62,11 @@ KINDS = ("Pod", "Service", "ReplicationController", "ReplicaSet", "Deployment", 
 @click.option("--load-balancer-ip", default="", metavar="ADDRESS", help="IP to request from the load balancer.")
 @click.option("--external-name", default="", metavar="HOST", help="Host name for a Service of type ExternalName.")
 @click.option("--session-affinity", default="", type=click.Choice(["", "None", "ClientIP"]), help="Session affinity.")
+@click.option("--overrides", default="{}", metavar="JSON", help="JSON merge patch to apply to the generated Service.")
 @manager_option
 @dry_run_option
 @result_option
+@save_config_option
 @click.pass_context
 def command(
     ctx: click.Context,
@@ -82,6 +86,7 @@ def command(
     load_balancer_ip: str,
     external_name: str,
     session_affinity: str,
+    overrides: str,
     manager: str,
     dry_run: str,
     fmt: str | None,
@@ -96,7 +101,7 @@ def command(
         results, failures = Results(fmt, dry_run), ErrorCollector()
         for target in targets:
             with failures.collect():
-                made = message(service_of(target, await target.fetch(api)))
+                made = message(with_overrides(service_of(target, await target.fetch(api)), overrides))
                 made.metadata.namespace = target.namespace
                 if dry_run != "client":
                     made = await api.services.create(made, field_manager=manager, dry_run=dry_run == "server")

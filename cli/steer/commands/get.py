@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.args import session
+from steer.args.output_flags import output_option, shows_managed_fields
 from steer.args.params import Command
 from steer.args.session import ResourceName
 from steer.errors import NOT_FOUND, USAGE, CommandError, print_error
 from steer.output import get_view
-from steer.output.formats import FORM, OutputFormat
+from steer.output.formats import OutputFormat
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -39,7 +40,7 @@ Examples:
 @session.all_namespaces_option
 @session.selector_options
 @session.file_options
-@click.option("-o", "--output", "form", type=FORM, help="Output format.")
+@output_option
 @click.option("--sort-by", default="", metavar="PATH", help="Sort by this field, such as .status.startTime.")
 @click.option(
     "-L",
@@ -51,7 +52,6 @@ Examples:
 )
 @click.option("--show-labels", is_flag=True, help="Show all labels in the last column.")
 @click.option("--show-kind", is_flag=True, help="Prefix names with their kind.")
-@click.option("--show-managed-fields", is_flag=True, help="Include metadata.managedFields in YAML and JSON.")
 @click.option("--no-headers", is_flag=True, help="Do not print headers.")
 @click.option("--ignore-not-found", is_flag=True, help="Do not fail if the object does not exist.")
 @click.option(
@@ -82,7 +82,6 @@ def command(
     labels: tuple[str, ...],
     show_labels: bool,
     show_kind: bool,
-    show_managed_fields: bool,
     no_headers: bool,
     ignore_not_found: bool,
     chunk_size: int,
@@ -99,7 +98,7 @@ def command(
         with_kind=show_kind,
         labels=[label.strip() for given in labels for label in given.split(",") if label.strip()],
         all_labels=show_labels,
-        managed=show_managed_fields,
+        managed=shows_managed_fields(),
         sort_by=sort_by,
     )
     watch = watch or watch_only

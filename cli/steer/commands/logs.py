@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.args import session
-from steer.args.params import DURATION, Command
+from steer.args.params import DURATION, Command, pod_timeout_option
 from steer.errors import FAILED, NOT_FOUND, USAGE, CommandError, describe_api_error, print_error
 from steer.output import color
 
@@ -63,6 +63,7 @@ _COLOURS = ("cyan", "green", "yellow", "blue")
 )
 @click.option("--ignore-errors", is_flag=True, help="Continue if one of several logs cannot be read.")
 @session.namespace_option
+@pod_timeout_option
 @click.pass_context
 def command(
     ctx: click.Context,

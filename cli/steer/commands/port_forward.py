@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.args import session
-from steer.args.params import Command
+from steer.args.params import Command, pod_timeout_option
 from steer.errors import USAGE, CommandError, describe_api_error, print_error
 from steer.suggestions import did_you_mean
 
@@ -72,6 +72,7 @@ def port_of(pod: Any, service: Any, wanted: str) -> int:
     "--address", default="127.0.0.1", show_default=True, metavar="IP,...", help="Local addresses to listen on."
 )
 @session.namespace_option
+@pod_timeout_option
 @click.pass_context
 def command(ctx: click.Context, what: str, forwards: tuple[str, ...], address: str, namespace: str | None) -> None:
     """Forward local ports to a pod until interrupted."""

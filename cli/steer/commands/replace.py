@@ -9,6 +9,7 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.cascade import POLICIES, cascade_option
+from steer.args.kubectl_flags import save_config_option, validate_option
 from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
@@ -42,6 +43,8 @@ Examples:
 @manager_option
 @dry_run_option
 @result_option
+@save_config_option
+@validate_option
 @click.pass_context
 def command(
     ctx: click.Context,

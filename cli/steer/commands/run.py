@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from typing import Any
 
@@ -10,10 +9,11 @@ import click
 from steersman.client import Api
 
 from steer.args import session
+from steer.args.kubectl_flags import save_config_option
 from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.errors import USAGE, CommandError
-from steer.generators import Data, message, networking, pairs, workloads
-from steer.ops import merge_patch
+from steer.generators import message, networking, pairs, workloads
+from steer.ops.create_generated import with_overrides
 from steer.output.results import Results, print_note
 
 EPILOG = """\b
@@ -73,6 +73,7 @@ END_S = 10.0
 @manager_option
 @dry_run_option
 @result_option
+@save_config_option
 @click.pass_context
 def command(
     ctx: click.Context,
@@ -129,7 +130,7 @@ def command(
         pull_policy=image_pull_policy or "",
     )
     if overrides is not None:
-        pod = _overridden(pod, overrides)
+        pod = with_overrides(pod, overrides)
     made = [message(pod)]
     if expose:
         one = networking.exposing(
@@ -169,17 +170,6 @@ def _variable(word: str) -> tuple[str, str]:
     if not equals or not key:
         raise CommandError(f"--env {word!r} is not NAME=VALUE", USAGE)
     return key, value
-
-
-def _overridden(pod: Data, text: str) -> Data:
-    try:
-        patch = json.loads(text)
-    except ValueError as error:
-        raise CommandError(f"--overrides is not JSON: {error}", USAGE) from error
-    if not isinstance(patch, dict):
-        raise CommandError("--overrides must be a JSON object", USAGE)
-    merged: Data = merge_patch.apply_patch(pod, patch)
-    return merged
 
 
 async def _attached(api: Api, pod: Any, *, stdin: bool, tty: bool, restart: str, limit_s: float) -> int:

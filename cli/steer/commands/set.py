@@ -1,8 +1,9 @@
-"""`steer set`: images, environment variables, resources and service accounts of workloads."""
+"""`steer set`: parts of pod templates, selectors of Services, and subjects of bindings."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import click
@@ -10,9 +11,11 @@ from steersman.client import Api
 
 from steer.args import edits, session
 from steer.args.params import Group, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, resolve, resource_options
+from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.errors import USAGE, CommandError
+from steer.generators import access, pair
 from steer.ops.conditional_patch import patch_if_unchanged
+from steer.ops.local_edit import edit_locally, local_option
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results
 
@@ -27,18 +30,18 @@ Examples:
   steer set serviceaccount deploy/web robot
 """
 
-# Modifies the pod spec of an object in place.
-Edit = Callable[[Any], None]
+# Modifies an object in place.
+Edit = Callable[[Target, Any], None]
 
 
 @click.group(cls=Group, epilog=EPILOG)
 def command() -> None:
-    """Set images, environment variables, resources and service accounts of workloads."""
+    """Set images, environment variables, resources and service accounts of workloads; selectors; subjects."""
 
 
 def _options(function: Callable[..., None]) -> Callable[..., None]:
     """Add the flags that all subcommands share."""
-    function = dry_run_option(result_option(click.pass_context(function)))
+    function = local_option(dry_run_option(result_option(click.pass_context(function))))
     return resource_options()(session.namespace_option(manager_option(function)))
 
 
@@ -52,38 +55,43 @@ _container_option = click.option(
 )
 
 
-def _apply(
-    ctx: click.Context, choice: ResourceArgs, verb: str, prepare: Callable[[Api], Awaitable[Edit]], **flags: Any
-) -> None:
-    """Edit the pod templates of all selected objects."""
+def _apply(ctx: click.Context, choice: ResourceArgs, verb: str, edit: Edit, version: str = "", **flags: Any) -> None:
+    """Edit all selected objects; with a `version`, only that resourceVersion."""
     fmt, dry_run, manager = flags["fmt"], flags["dry_run"], flags["manager"]
 
-    async def work(api: Api) -> int:
+    def decide(target: Target, obj: Any) -> dict[str, Any]:
         from steersman.manifests import codec
-        from steersman.rules.pod_security import template_of
 
         from steer.ops.merge_patch import create_patch
 
-        edit = await prepare(api)
+        after = type(obj)()
+        after.CopyFrom(obj)
+        edit(target, after)
+        return create_patch(codec.encode(obj), codec.encode(after))
+
+    async def work(api: Api) -> int:
         results, failures = Results(fmt, dry_run), ErrorCollector()
         for target in await resolve(api, choice):
-
-            def decide(obj: Any, target: Any = target) -> dict[str, Any]:
-                after = type(obj)()
-                after.CopyFrom(obj)
-                template = template_of(target.kind.kind, after)
-                if template is None:
-                    raise CommandError(f"{target}: {target.kind.plural} have no pod template", USAGE)
-                edit(template.spec)
-                return create_patch(codec.encode(obj), codec.encode(after))
-
             with failures.collect():
-                obj, was_changed = await patch_if_unchanged(api, target, decide, manager=manager, dry_run=dry_run)
+                obj, was_changed = await patch_if_unchanged(
+                    api, target, partial(decide, target), manager=manager, dry_run=dry_run, version=version
+                )
                 results.show(obj, f"{verb} updated" if was_changed else "unchanged")
         results.close()
         return failures.code
 
+    if flags["local"]:
+        raise SystemExit(edit_locally(choice, decide, f"{verb} updated", fmt, dry_run))
     raise SystemExit(session.run(ctx, flags["namespace"], work))
+
+
+def _pod_spec(target: Target, obj: Any) -> Any:
+    from steersman.rules.pod_security import template_of
+
+    template = template_of(target.kind.kind, obj)
+    if template is None:
+        raise CommandError(f"{target}: {target.kind.plural} have no pod template", USAGE)
+    return template.spec
 
 
 def _choice(words: tuple[str, ...], flags: dict[str, Any]) -> ResourceArgs:
@@ -104,15 +112,16 @@ def image(ctx: click.Context, words: tuple[str, ...], **flags: Any) -> None:
     if not images:
         raise CommandError("specify an image as CONTAINER=IMAGE", USAGE)
 
-    async def prepare(_api: Api) -> Edit:
-        return lambda spec: template_edits.set_images(spec, images)
+    def change(target: Target, obj: Any) -> None:
+        template_edits.set_images(_pod_spec(target, obj), images)
 
-    _apply(ctx, _choice(things, flags), "image", prepare, **flags)
+    _apply(ctx, _choice(things, flags), "image", change, **flags)
 
 
 @command.command("env", epilog="\b\nExamples:\n  steer set env deploy/web LEVEL=debug OLD-")
 @click.argument("words", nargs=-1, metavar="KIND/NAME... KEY=VALUE... KEY-...")
 @_container_option
+@click.option("-e", "--env", "variables", multiple=True, metavar="KEY=VALUE", help="Variable to set; can be repeated.")
 @click.option("--from", "source", metavar="KIND/NAME", help="Add a variable for each key of a ConfigMap or Secret.")
 @click.option("--keys", default="", metavar="KEY,...", help="With --from: use only these keys.")
 @click.option("--prefix", default="", metavar="TEXT", help="With --from: prefix of the variable names.")
@@ -123,6 +132,7 @@ def env(
     ctx: click.Context,
     words: tuple[str, ...],
     containers: str,
+    variables: tuple[str, ...],
     source: str | None,
     keys: str,
     prefix: str,
@@ -134,7 +144,10 @@ def env(
     from steer.ops import template_edits
 
     things, changes = edits.split_edits(words)
+    changes = [*("=".join(pair(word, "--env")) for word in variables), *changes]
     choice = _choice(tuple(things), flags)
+    if flags["local"] and (listing or source):
+        raise CommandError("--local cannot be combined with --list or --from", USAGE)
     if listing:
         session.run(ctx, flags["namespace"], lambda api: _list(api, choice, containers))
         return
@@ -145,35 +158,30 @@ def env(
         frozenset(word.removesuffix("-") for word in changes if "=" not in word),
     )
 
-    async def prepare(api: Api) -> Edit:
-        found: Any = None
-        if source:
-            named = session.parse_one_name([source])
-            if named.kind.kind not in ("ConfigMap", "Secret"):
-                raise CommandError(f"--from {source}: must be a ConfigMap or Secret", USAGE)
-            found = await api.resource(named.kind).get(named.name or "", namespace=api.namespace)
+    found = session.run(ctx, flags["namespace"], partial(_read_source, source)) if source else None
 
-        def change(spec: Any) -> None:
-            template_edits.set_variables(spec, edit, containers, overwrite=overwrite)
-            if found is not None:
-                template_edits.add_variables_from(spec, found, list(filter(None, keys.split(","))), prefix, containers)
+    def change(target: Target, obj: Any) -> None:
+        spec = _pod_spec(target, obj)
+        template_edits.set_variables(spec, edit, containers, overwrite=overwrite)
+        if found is not None:
+            template_edits.add_variables_from(spec, found, list(filter(None, keys.split(","))), prefix, containers)
 
-        return change
+    _apply(ctx, choice, "env", change, **flags)
 
-    _apply(ctx, choice, "env", prepare, **flags)
+
+async def _read_source(source: str, api: Api) -> Any:
+    named = session.parse_one_name([source])
+    if named.kind.kind not in ("ConfigMap", "Secret"):
+        raise CommandError(f"--from {source}: must be a ConfigMap or Secret", USAGE)
+    return await api.resource(named.kind).get(named.name or "", namespace=api.namespace)
 
 
 async def _list(api: Api, choice: ResourceArgs, pattern: str) -> None:
-    from steersman.rules.pod_security import template_of
-
     from steer.ops import template_edits
 
     for target in await resolve(api, choice):
-        template = template_of(target.kind.kind, await target.read(api))
-        if template is None:
-            raise CommandError(f"{target}: {target.kind.plural} have no pod template", USAGE)
-        for container in template_edits.containers(template.spec, pattern):
-            printers.write(f"# {target}, container {container.name}")
+        for container in template_edits.containers(_pod_spec(target, await target.read(api)), pattern):
+            printers.write(f"# {target.kind.kind} {target.name}, container {container.name}")
             for each in container.env:
                 printers.write(f"{each.name}={each.value}" if not each.HasField("value_from") else _reference(each))
 
@@ -209,10 +217,10 @@ def resources(
     if not any(wanted):
         raise CommandError("specify --limits or --requests", USAGE)
 
-    async def prepare(_api: Api) -> Edit:
-        return lambda spec: template_edits.set_resources(spec, wanted[0], wanted[1], containers)
+    def change(target: Target, obj: Any) -> None:
+        template_edits.set_resources(_pod_spec(target, obj), wanted[0], wanted[1], containers)
 
-    _apply(ctx, _choice(words, flags), "resource requirements", prepare, **flags)
+    _apply(ctx, _choice(words, flags), "resource requirements", change, **flags)
 
 
 @command.command("serviceaccount", epilog="\b\nExamples:\n  steer set serviceaccount deploy/web robot")
@@ -224,11 +232,67 @@ def serviceaccount(ctx: click.Context, words: tuple[str, ...], **flags: Any) -> 
     if "/" in account:
         raise CommandError("no service account given: specify KIND/NAME... ACCOUNT", USAGE)
 
-    async def prepare(_api: Api) -> Edit:
-        def change(spec: Any) -> None:
-            spec.service_account_name = account
-            spec.ClearField("service_account")
+    def change(target: Target, obj: Any) -> None:
+        spec = _pod_spec(target, obj)
+        spec.service_account_name = account
+        spec.ClearField("service_account")
 
-        return change
+    _apply(ctx, _choice(tuple(things), flags), "serviceaccount", change, **flags)
 
-    _apply(ctx, _choice(tuple(things), flags), "serviceaccount", prepare, **flags)
+
+@command.command("selector", epilog="\b\nExamples:\n  steer set selector service/web app=web,version=2")
+@click.argument("words", nargs=-1, required=True, metavar="KIND/NAME... KEY=VALUE,...")
+@click.option(
+    "--resource-version", default="", metavar="VERSION", help="Update only if the object has this resourceVersion."
+)
+@_options
+def selector(ctx: click.Context, words: tuple[str, ...], resource_version: str, **flags: Any) -> None:
+    """Replace the selector of a Service."""
+    *things, text = words
+    if not all("=" in part for part in text.split(",")):
+        raise CommandError(f"{text!r} is not a selector of the form KEY=VALUE,...", USAGE)
+    labels = edits.map_edit(text.split(","), labels=True).put
+
+    def change(target: Target, obj: Any) -> None:
+        if target.kind.kind != "Service":
+            raise CommandError(f"{target}: only the selector of a Service can be set", USAGE)
+        obj.spec.selector.clear()
+        obj.spec.selector.update(labels)
+
+    _apply(ctx, _choice(tuple(things), flags), "selector", change, resource_version, **flags)
+
+
+@command.command("subject", epilog="\b\nExamples:\n  steer set subject rolebinding/readers --user jo --group team")
+@click.argument("words", nargs=-1, metavar="KIND/NAME...")
+@click.option("--user", "users", multiple=True, metavar="NAME", help="User to add; can be repeated.")
+@click.option("--group", "groups", multiple=True, metavar="NAME", help="Group to add; can be repeated.")
+@click.option(
+    "--serviceaccount",
+    "accounts",
+    multiple=True,
+    metavar="NAMESPACE:NAME",
+    help="Service account to add; can be repeated.",
+)
+@_options
+def subject(
+    ctx: click.Context,
+    words: tuple[str, ...],
+    users: tuple[str, ...],
+    groups: tuple[str, ...],
+    accounts: tuple[str, ...],
+    **flags: Any,
+) -> None:
+    """Add subjects to a RoleBinding or ClusterRoleBinding."""
+    added = access.subjects(users, groups, accounts)
+    if not added:
+        raise CommandError("specify --user, --group or --serviceaccount", USAGE)
+
+    def change(target: Target, obj: Any) -> None:
+        if target.kind.kind not in ("RoleBinding", "ClusterRoleBinding"):
+            raise CommandError(f"{target}: {target.kind.plural} have no subjects", USAGE)
+        for each in added:
+            kind, name, namespace = each["kind"], each["name"], each.get("namespace", "")
+            if not any((known.kind, known.name, known.namespace) == (kind, name, namespace) for known in obj.subjects):
+                obj.subjects.add(kind=kind, name=name, namespace=namespace, api_group=each.get("apiGroup"))
+
+    _apply(ctx, _choice(words, flags), "subjects", change, **flags)

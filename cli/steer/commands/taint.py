@@ -9,6 +9,7 @@ from steersman.client import Api
 
 from steer.args import edits, session
 from steer.args.edits import Taint
+from steer.args.kubectl_flags import validate_option
 from steer.args.params import Command, dry_run_option, everything_option, manager_option, result_option
 from steer.args.resources import ResourceArgs, Target, resolve
 from steer.errors import USAGE, CommandError
@@ -32,6 +33,7 @@ Examples:
 @manager_option
 @dry_run_option
 @result_option
+@validate_option
 @click.pass_context
 def command(
     ctx: click.Context,

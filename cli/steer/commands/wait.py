@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.args import session
+from steer.args.output_flags import result_option
 from steer.args.params import DURATION, Command
 from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.args.wait_conditions import CREATE, parse_condition
 from steer.errors import FAILED, NOT_FOUND, CommandError, print_error
 from steer.output import printers
+from steer.output.results import print_objects
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -53,13 +55,7 @@ WEEK_S = 7 * 86400.0
     metavar="DURATION",
     help="Time to wait; 0 checks once, -1s waits for a week. (default: 30s)",
 )
-@click.option(
-    "-o",
-    "--output",
-    "fmt",
-    type=click.Choice(["yaml", "json", "name"]),
-    help="Output format for the objects after the wait.",
-)
+@result_option
 @click.pass_context
 def command(
     ctx: click.Context,
@@ -92,11 +88,8 @@ def command(
         waits = [_Wait(api, target, states, any_state, quiet=fmt is not None) for target in targets]
         codes = await _all(waits, timeout_s)
         objects = [wait.found for wait in waits if wait.found is not None]
-        if fmt == "name":
-            for obj in objects:
-                printers.write(printers.full_name(obj))
-        elif fmt is not None and objects:
-            printers.write(printers.format_objects(objects, fmt, as_list=len(waits) > 1))
+        if fmt is not None and objects:
+            print_objects(objects, fmt, as_list=len(waits) > 1)
         return max(codes)
 
     code = session.run(ctx, namespace, work)

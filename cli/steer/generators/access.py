@@ -94,12 +94,21 @@ def binding(
     if bool(role) == bool(cluster_role):
         one = "--clusterrole" if kind == "ClusterRoleBinding" else "either --role or --clusterrole"
         raise CommandError(f"specify {one}", USAGE)
-    subjects: list[Data] = [{"kind": "User", "apiGroup": RBAC, "name": user} for user in commas(users)]
-    subjects += [{"kind": "Group", "apiGroup": RBAC, "name": group} for group in commas(groups)]
+    bound = {"apiGroup": RBAC, "kind": "Role" if role else "ClusterRole", "name": role or cluster_role}
+    return base(API, kind, name) | {"subjects": subjects(users, groups, accounts), "roleRef": bound}
+
+
+def subjects(users: Sequence[str], groups: Sequence[str], accounts: Sequence[str]) -> list[Data]:
+    """Return the subjects of a binding.
+
+    Raises:
+        CommandError: a service account lacks its namespace.
+    """
+    found: list[Data] = [{"kind": "User", "apiGroup": RBAC, "name": user} for user in commas(users)]
+    found += [{"kind": "Group", "apiGroup": RBAC, "name": group} for group in commas(groups)]
     for account in commas(accounts):
         namespace, colon, account_name = account.partition(":")
         if not colon or not namespace or not account_name:
             raise CommandError(f"--serviceaccount {account!r} is not NAMESPACE:NAME", USAGE)
-        subjects.append({"kind": "ServiceAccount", "namespace": namespace, "name": account_name})
-    bound = {"apiGroup": RBAC, "kind": "Role" if role else "ClusterRole", "name": role or cluster_role}
-    return base(API, kind, name) | {"subjects": subjects, "roleRef": bound}
+        found.append({"kind": "ServiceAccount", "namespace": namespace, "name": account_name})
+    return found

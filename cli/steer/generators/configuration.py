@@ -134,7 +134,7 @@ def registry_secret(name: str, server: str, user: str, password: str, email: str
     """Return a Secret with the credentials of an image registry."""
     auth = base64.b64encode(f"{user}:{password}".encode()).decode()
     entry = {"username": user, "password": password, **({"email": email} if email else {}), "auth": auth}
-    config = json.dumps({"auths": {server: entry}}).encode()
+    config = json.dumps({"auths": {server: entry}}, separators=(",", ":")).encode()
     return secret(name, {".dockerconfigjson": config}, "kubernetes.io/dockerconfigjson")
 
 
@@ -149,3 +149,22 @@ def merged(groups: Sequence[tuple[str, Sequence[tuple[str, bytes]]]]) -> Entries
         for key, value in group:
             entries.put(key, value, source)
     return entries
+
+
+def with_hash(made: Data) -> Data:
+    """Return a ConfigMap or Secret whose name ends with the hash that kubectl gives to the same content."""
+    import hashlib
+
+    name = made["metadata"]["name"]
+    content = {"kind": made["kind"], "name": name, "data": made.get("data", {})}
+    if made["kind"] == "Secret":
+        # kubectl leaves the default type to the server.
+        content["type"] = "" if made.get("type", "Opaque") == "Opaque" else made["type"]
+    elif made.get("binaryData"):
+        content["binaryData"] = made["binaryData"]
+    text = json.dumps(content, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    # Go escapes these characters in JSON.
+    text = text.translate({ord(letter): f"\\u{ord(letter):04x}" for letter in "<>&\u2028\u2029"})
+    # Without vowels and the digits that look like them, the hash spells no words.
+    suffix = hashlib.sha256(text.encode()).hexdigest()[:10].translate(str.maketrans("013ae", "ghkmt"))
+    return {**made, "metadata": {**made["metadata"], "name": f"{name}-{suffix}"}}

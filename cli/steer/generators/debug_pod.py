@@ -23,7 +23,7 @@ PROFILES: Mapping[str, Data] = {
     "netadmin": {"capabilities": {"add": ["NET_ADMIN", "NET_RAW"]}},
     "sysadmin": {"privileged": True},
 }
-_PROBES = ("livenessProbe", "readinessProbe", "startupProbe")
+_PROBES = {"livenessProbe", "readinessProbe", "startupProbe"}
 
 
 @dataclass(frozen=True)
@@ -39,6 +39,7 @@ class Tools:
         stdin: whether to keep stdin open.
         tty: whether to allocate a TTY.
         profile: a key of `PROFILES`.
+        pull_policy: the pull policy of the image; empty: the default.
     """
 
     name: str
@@ -49,10 +50,13 @@ class Tools:
     stdin: bool = False
     tty: bool = False
     profile: str = "general"
+    pull_policy: str = ""
 
     def container(self) -> Data:
         """Return the container as plain data."""
         made: Data = {"name": self.name, "image": self.image}
+        if self.pull_policy:
+            made["imagePullPolicy"] = self.pull_policy
         if self.words:
             made["args" if self.arguments_only else "command"] = list(self.words)
         if self.environment:
@@ -99,7 +103,9 @@ class CopyOptions:
         same_node: whether to run on the same node.
         share_processes: whether the containers share a process namespace.
         keep_labels: whether to keep the labels, and with them traffic and ownership by controllers.
-        keep_probes: whether to keep the probes.
+        kept_probes: the probes to keep, such as "livenessProbe".
+        keep_annotations: whether to keep the annotations.
+        keep_init_containers: whether to keep the init containers.
         images: replacement images by container; "*" matches all others.
     """
 
@@ -107,7 +113,9 @@ class CopyOptions:
     same_node: bool = False
     share_processes: bool = True
     keep_labels: bool = False
-    keep_probes: bool = False
+    kept_probes: frozenset[str] = frozenset()
+    keep_annotations: bool = True
+    keep_init_containers: bool = True
     images: Mapping[str, str] | None = None
 
 
@@ -124,20 +132,21 @@ def copied(pod: Data, how: CopyOptions, tools: Tools | None, change: str) -> Dat
         CommandError: a container to change does not exist.
     """
     made = base("v1", "Pod", how.name)
-    if pod["metadata"].get("annotations"):
+    if how.keep_annotations and pod["metadata"].get("annotations"):
         made["metadata"]["annotations"] = pod["metadata"]["annotations"]
     if how.keep_labels and pod["metadata"].get("labels"):
         made["metadata"]["labels"] = pod["metadata"]["labels"]
     spec: Data = {key: value for key, value in pod["spec"].items() if key not in ("ephemeralContainers", "nodeName")}
+    if not how.keep_init_containers:
+        spec.pop("initContainers", None)
     containers = [dict(each) for each in spec["containers"]]
     names = {each["name"] for each in containers}
     unknown = [name for name in [*(how.images or {}), *([change] if change else [])] if name not in {*names, "*"}]
     if unknown:
         raise CommandError(f"no container {unknown[0]!r}; available: {', '.join(sorted(names))}", USAGE)
     for each in containers:
-        if not how.keep_probes:
-            for probe in _PROBES:
-                each.pop(probe, None)
+        for probe in _PROBES - how.kept_probes:
+            each.pop(probe, None)
         image = (how.images or {}).get(each["name"], (how.images or {}).get("*"))
         if image:
             each["image"] = image

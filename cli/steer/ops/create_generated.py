@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from typing import Any, TypeVar
 
@@ -9,16 +10,26 @@ import click
 from steersman import kinds
 
 from steer.args import session
+from steer.args.kubectl_flags import save_config_option, validate_option
 from steer.args.params import Command, dry_run_option, explicit_value, manager_option, result_option
+from steer.errors import USAGE, CommandError
 from steer.generators import Data, message
+from steer.ops import merge_patch
 from steer.output.results import Results
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 
 def create_options(command: F) -> F:
-    """`-n --field-manager --dry-run -o`."""
-    for option in (result_option, dry_run_option, manager_option, session.namespace_option):
+    """`-n --field-manager --dry-run -o --validate --save-config`."""
+    for option in (
+        save_config_option,
+        validate_option,
+        result_option,
+        dry_run_option,
+        manager_option,
+        session.namespace_option,
+    ):
         command = option(command)
     return command
 
@@ -49,6 +60,18 @@ def create_object(ctx: click.Context, data: Data, *, verb: str = "created") -> A
     results.show(made, verb)
     results.close()
     return made
+
+
+def with_overrides(data: Data, text: str) -> Data:
+    """Return a generated object with the merge patch of `--overrides`."""
+    try:
+        patch = json.loads(text)
+    except ValueError as error:
+        raise CommandError(f"--overrides is not JSON: {error}", USAGE) from error
+    if not isinstance(patch, dict):
+        raise CommandError("--overrides must be a JSON object", USAGE)
+    merged: Data = merge_patch.apply_patch(data, patch)
+    return merged
 
 
 def create_command(

@@ -13,6 +13,7 @@ from steer.args.params import Command, dry_run_option, manager_option, result_op
 from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.errors import USAGE, CommandError
 from steer.ops.conditional_patch import patch_if_unchanged
+from steer.ops.local_edit import edit_locally, local_option
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results, print_note
 
@@ -49,6 +50,7 @@ def build(about: MetadataMap) -> click.Command:
     @click.option(
         "--resource-version", default="", metavar="VERSION", help="Update only if the object has this resourceVersion."
     )
+    @local_option
     @manager_option
     @dry_run_option
     @result_option
@@ -66,26 +68,30 @@ def build(about: MetadataMap) -> click.Command:
         overwrite: bool,
         listing: bool,
         resource_version: str,
+        local: bool,
         manager: str,
         dry_run: str,
         fmt: str | None,
     ) -> None:
         things, changes = edits.split_edits(words)
         choice = ResourceArgs(things, filenames, recursive, selector, field_selector, everything, all_namespaces)
+        edit = edits.map_edit(changes, labels=about.field == "labels")
+        if not changes and not listing:
+            raise CommandError("specify KEY=VALUE, or KEY- to remove", USAGE)
+        editor = _MapEditor(about, edit, overwrite, manager, dry_run, resource_version)
+        if local:
+            if listing:
+                raise CommandError("--local cannot be combined with --list", USAGE)
+            raise SystemExit(edit_locally(choice, editor.patch, about.done, fmt, dry_run))
 
         async def work(api: Api) -> int:
-            edit = edits.map_edit(changes, labels=about.field == "labels")
-            if not changes and not listing:
-                raise CommandError("specify KEY=VALUE, or KEY- to remove", USAGE)
             targets = await resolve(api, choice)
             if resource_version and len(targets) > 1:
                 raise CommandError("--resource-version requires a single object", USAGE)
             results, failures = Results(fmt, dry_run), ErrorCollector()
-
-            editor = _MapEditor(api, about, edit, overwrite, manager, dry_run, resource_version)
             for target in targets:
                 with failures.collect():
-                    obj, was_changed = await editor.run(target)
+                    obj, was_changed = await editor.run(api, target)
                     if changes:
                         results.show(obj, _result_verb(about, edit, was_changed))
                     if listing:
@@ -102,7 +108,6 @@ def build(about: MetadataMap) -> click.Command:
 class _MapEditor:
     """Edits a map of single objects with the flags of the command."""
 
-    api: Api
     about: MetadataMap
     edit: edits.MapEdit
     overwrite: bool
@@ -110,24 +115,27 @@ class _MapEditor:
     dry_run: str
     version: str
 
-    async def run(self, target: Target) -> tuple[Any, bool]:
+    def patch(self, target: Target, obj: Any) -> dict[str, Any]:
+        """Return the merge patch for an object; empty if nothing would change."""
+        present = dict(getattr(obj.metadata, self.about.field))
+        taken = self.edit.conflicts(present)
+        if taken and not self.overwrite:
+            key, value = min(taken.items())
+            raise CommandError(f"{target}: {self.about.one} {key!r} is already {value!r}; use --overwrite to change it")
+        patch = self.edit.patch(present)
+        return {"metadata": {self.about.field: patch}} if patch else {}
+
+    async def run(self, api: Api, target: Target) -> tuple[Any, bool]:
         """Return the resulting object, and whether it changed; print a note for missing keys."""
         present: dict[str, str] = {}
 
         def decide(obj: Any) -> dict[str, Any]:
             present.clear()
             present.update(getattr(obj.metadata, self.about.field))
-            taken = self.edit.conflicts(present)
-            if taken and not self.overwrite:
-                key, value = min(taken.items())
-                raise CommandError(
-                    f"{target}: {self.about.one} {key!r} is already {value!r}; use --overwrite to change it"
-                )
-            patch = self.edit.patch(present)
-            return {"metadata": {self.about.field: patch}} if patch else {}
+            return self.patch(target, obj)
 
         result = await patch_if_unchanged(
-            self.api, target, decide, manager=self.manager, dry_run=self.dry_run, version=self.version
+            api, target, decide, manager=self.manager, dry_run=self.dry_run, version=self.version
         )
         for key in self.edit.missing(present):
             print_note(f"{target}: {self.about.one} {key!r} not found")

@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-
-import click
+from typing import TYPE_CHECKING
 
 from steer.errors import USAGE, CommandError
 
@@ -23,6 +21,7 @@ WITH_VALUE = (
     *("custom-columns", "custom-columns-file"),
     *("go-template", "go-template-file"),
 )
+_ALIASES = {"template": "go-template", "templatefile": "go-template-file"}
 
 
 @dataclass(frozen=True)
@@ -34,12 +33,14 @@ class OutputFormat:
         template: the JSONPath template.
         columns: the custom columns.
         go_template: the Go template.
+        allow_missing_keys: whether a template may name fields that an object lacks.
     """
 
     name: str = ""
     template: JsonPath | None = None
     columns: Sequence[CustomColumn] = field(default=())
     go_template: Sequence[Node] | None = None
+    allow_missing_keys: bool = True
 
     @property
     def is_table(self) -> bool:
@@ -47,24 +48,7 @@ class OutputFormat:
         return self.name in ("", "wide")
 
 
-class OutputFormatType(click.ParamType[OutputFormat]):
-    """The parameter type of `-o`."""
-
-    name = "FORMAT"
-
-    def get_metavar(self, param: click.Parameter, ctx: click.Context) -> str:
-        """Return the formats for `--help`."""
-        return "|".join([*PLAIN, "jsonpath=TEMPLATE", "custom-columns=SPEC", "go-template=TEMPLATE"])
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> OutputFormat:
-        """Parse a format."""
-        return value if isinstance(value, OutputFormat) else parse_format(value)
-
-
-FORM = OutputFormatType()
-
-
-def parse_format(text: str) -> OutputFormat:
+def parse_format(text: str, *, allow_missing_keys: bool = True) -> OutputFormat:
     """Parse an output format.
 
     Raises:
@@ -73,6 +57,7 @@ def parse_format(text: str) -> OutputFormat:
     from steer.output import custom_columns, go_template, jsonpath
 
     name, equals, value = text.partition("=")
+    name = _ALIASES.get(name, name)
     if name in PLAIN and not equals:
         return OutputFormat(name)
     if name not in WITH_VALUE:
@@ -90,7 +75,11 @@ def parse_format(text: str) -> OutputFormat:
             read = custom_columns.parse_template if name.endswith("-file") else custom_columns.parse_spec
             return OutputFormat("custom-columns", columns=read(value))
         if name.startswith("go-template"):
-            return OutputFormat("go-template", go_template=go_template.parse(value))
-        return OutputFormat(name.removesuffix("-file"), template=jsonpath.parse(value))
+            return OutputFormat(
+                "go-template", go_template=go_template.parse(value), allow_missing_keys=allow_missing_keys
+            )
+        return OutputFormat(
+            name.removesuffix("-file"), template=jsonpath.parse(value), allow_missing_keys=allow_missing_keys
+        )
     except (ValueError, RecursionError) as error:
         raise CommandError(f"-o {name}: {error}", USAGE) from error

@@ -104,7 +104,7 @@ def _label(label: str) -> Any:
 def tables(groups: Sequence[tuple[kinds.Kind, Sequence[Any]]], style: TableOptions) -> str:
     """Format groups of objects as tables, one below the other."""
     now = datetime.now(UTC)
-    several = sum(1 for _, group in groups if group) > 1
+    several = len(groups) > 1
     shown = []
     for kind, group in groups:
         if group:
@@ -148,8 +148,10 @@ def write_data(data: Sequence[Any], style: TableOptions, *, as_list: bool) -> No
                 printers.write(printers.format_table(headings, rows, head=style.head))
             return
         document = printers.to_list(data) if as_list else data[0]
+        if form.template is not None and not form.allow_missing_keys:
+            jsonpath.require_keys(form.template.parts, document)
         if form.go_template is not None:
-            _write_text(go_template.render(form.go_template, document))
+            _write_text(go_template.render(form.go_template, document, allow_missing_keys=form.allow_missing_keys))
         elif form.template is None:
             printers.write(printers.format_data(document, form.name))
         elif form.name == "jsonpath-as-json":

@@ -23,6 +23,8 @@ _TOKEN = re.compile(
     r"""|(?P<close>\)(?:\.\w+)*)|(?P<mark>[(|,])|(?P<chain>\$?[\w]*(?:\.[\w]+)+|\$\w*|\.)|(?P<word>[A-Za-z_]\w*))"""
 )
 _VERB = re.compile(r"%([-+ #0]*\d*(?:\.\d+)?)([a-zA-Z%])")
+# An option among the variables, whose own names start with $.
+_ALLOW_MISSING = "allow missing keys"
 
 
 class GoTemplateError(ValueError):
@@ -241,13 +243,13 @@ def _unquoted(text: str) -> str:
         raise GoTemplateError(f"{text} is not a string: {error}") from error
 
 
-def render(nodes: Sequence[Node], data: Any) -> str:
+def render(nodes: Sequence[Node], data: Any, *, allow_missing_keys: bool = True) -> str:
     """Apply a template to plain data.
 
     Raises:
         GoTemplateError: the template does not fit the data.
     """
-    return "".join(_rendered(nodes, data, ChainMap({"$": data})))
+    return "".join(_rendered(nodes, data, ChainMap({"$": data, _ALLOW_MISSING: allow_missing_keys})))
 
 
 def _rendered(nodes: Sequence[Any], dot: Any, variables: ChainMap[str, Any]) -> Iterator[str]:
@@ -294,9 +296,9 @@ def _value(node: Any, dot: Any, variables: Mapping[str, Any]) -> Any:
     if isinstance(node, FieldChain):
         if node.variable and node.variable not in variables:
             raise GoTemplateError(f"undefined variable {node.variable}")
-        return _field(variables[node.variable] if node.variable else dot, node.names)
+        return _field(variables[node.variable] if node.variable else dot, node.names, variables)
     if isinstance(node, Fields):
-        return _field(_value(node.of, dot, variables), node.names)
+        return _field(_value(node.of, dot, variables), node.names, variables)
     if isinstance(node, Pipeline):
         passed: tuple[Any, ...] = ()
         for command in node.commands:
@@ -305,12 +307,14 @@ def _value(node: Any, dot: Any, variables: Mapping[str, Any]) -> Any:
     return _called(node, dot, variables, ())
 
 
-def _field(value: Any, names: Sequence[str]) -> Any:
+def _field(value: Any, names: Sequence[str], variables: Mapping[str, Any]) -> Any:
     for name in names:
         if value is None:
             return None
         if not isinstance(value, Mapping):
             raise GoTemplateError(f"{_text(value)[:40]!r} has no field {name!r}")
+        if name not in value and not variables[_ALLOW_MISSING]:
+            raise GoTemplateError(f"{name} is not found")
         value = value.get(name)
     return value
 

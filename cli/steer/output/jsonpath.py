@@ -362,6 +362,24 @@ def _run(parts: tuple[Part, ...], data: Any) -> Iterator[list[Any]]:
             yield walk(part, [data])
 
 
+def require_keys(parts: tuple[Part, ...], data: Any) -> None:
+    """Check that the data has every field that a template names.
+
+    Raises:
+        JsonPathError: a field is missing.
+    """
+    for part in parts:
+        values = [data]
+        for step in part.over if isinstance(part, Range) else part:
+            found = _take(step, values)
+            if values and not found and isinstance(step, FieldStep | KeyStep):
+                raise JsonPathError(f"{step.name} is not found")
+            values = found
+        if isinstance(part, Range):
+            for value in values:
+                require_keys(part.body, value)
+
+
 def walk(steps: Steps, values: list[Any]) -> list[Any]:
     """Apply steps to values.
 

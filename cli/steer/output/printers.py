@@ -91,12 +91,6 @@ def to_list(data: Sequence[Any]) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "List", "metadata": {}, "items": list(data)}
 
 
-def format_objects(objects: Sequence[Any], fmt: str, *, as_list: bool) -> str:
-    """Format objects as YAML or JSON, several of them as a List."""
-    data = [to_data(obj) for obj in objects]
-    return format_data(to_list(data) if as_list else data[0], fmt)
-
-
 def format_data(data: Any, fmt: str) -> str:
     """Format plain data as YAML or JSON."""
     if fmt == "json":

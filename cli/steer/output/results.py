@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from steer.errors import CommandError, describe_error, print_error
+from steer.args import output_flags
+from steer.errors import USAGE, CommandError, describe_error, print_error
 from steer.output import printers
 
 _RUNS = {"none": "", "client": " (dry run)", "server": " (server dry run)"}
@@ -25,24 +26,41 @@ class Results:
     """
 
     def __init__(self, fmt: str | None = None, dry_run: str = "none") -> None:
-        self._fmt = fmt
+        self._fmt = fmt or None
         self._suffix = _RUNS[dry_run]
         self._objects: list[Any] = []
 
     def show(self, obj: Any, verb: str) -> None:
         """Print what was done to an object: "deployment.apps/web scaled"."""
-        if self._fmt in ("yaml", "json"):
-            self._objects.append(obj)
-        elif self._fmt == "name":
-            printers.write(printers.full_name(obj))
-        else:
+        if self._fmt is None:
             printers.write(f"{printers.full_name(obj)} {verb}{self._suffix}")
+        elif self._fmt in ("yaml", "json"):
+            self._objects.append(obj)
+        else:
+            print_objects([obj], self._fmt, as_list=False)
 
     def close(self) -> None:
         """Print the collected objects."""
-        if self._objects:
-            printers.write(printers.format_objects(self._objects, self._fmt or "", as_list=len(self._objects) > 1))
+        if self._fmt is not None and self._objects:
+            print_objects(self._objects, self._fmt, as_list=len(self._objects) > 1)
             self._objects = []
+
+
+def print_objects(objects: Sequence[Any], fmt: str, *, as_list: bool) -> None:
+    """Print objects in a format of `result_option`."""
+    from steer.output import get_view
+
+    style = get_view.TableOptions(form=output_flags.format_of(fmt), managed=output_flags.shows_managed_fields())
+    get_view.write(objects, style, as_list=as_list)
+
+
+def print_data(data: Any, fmt: str) -> None:
+    """Print the plain data of a review or a request in a format of `result_option`."""
+    from steer.output import get_view
+
+    if fmt == "name":
+        raise CommandError(f"-o name: a {data['kind']} has no name", USAGE)
+    get_view.write_data([data], get_view.TableOptions(form=output_flags.format_of(fmt)), as_list=False)
 
 
 class ErrorCollector:

@@ -43,7 +43,12 @@ def test_a_copy_has_neither_the_labels_nor_the_probes() -> None:
 
 def test_a_copy_can_keep_labels_and_change_images() -> None:
     how = CopyOptions(
-        "copy", same_node=True, share_processes=False, keep_labels=True, keep_probes=True, images={"*": "z:1"}
+        "copy",
+        same_node=True,
+        share_processes=False,
+        keep_labels=True,
+        kept_probes=frozenset({"livenessProbe"}),
+        images={"*": "z:1"},
     )
     made = debug_pod.copied(POD, how, Tools("web", "", words=["sh"]), "web")
     first, second = made["spec"]["containers"]

@@ -67,13 +67,13 @@ PRESENT = [Taint("a", "1", "NoSchedule"), Taint("a", "2", "NoExecute"), Taint("b
 @pytest.mark.parametrize(
     ("words", "after"),
     [
-        (["c=3:NoSchedule"], [*PRESENT, Taint("c", "3", "NoSchedule")]),
-        (["c:NoExecute"], [*PRESENT, Taint("c", "", "NoExecute")]),
+        (["c=3:NoSchedule"], [Taint("c", "3", "NoSchedule"), *PRESENT]),
+        (["c:NoExecute"], [Taint("c", "", "NoExecute"), *PRESENT]),
         (["a=9:NoSchedule"], [Taint("a", "9", "NoSchedule"), *PRESENT[1:]]),
         (["a:NoSchedule-"], PRESENT[1:]),
         (["a=1:NoSchedule-"], PRESENT[1:]),
         (["a-"], PRESENT[2:]),
-        (["b-", "a:NoExecute-", "c:NoSchedule"], [PRESENT[0], Taint("c", "", "NoSchedule")]),
+        (["b-", "a:NoExecute-", "c:NoSchedule"], [Taint("c", "", "NoSchedule"), PRESENT[0]]),
     ],
 )
 def test_taints_after_an_edit(words: list[str], after: list[Taint]) -> None:

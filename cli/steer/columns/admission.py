@@ -1,0 +1,39 @@
+"""Table columns of webhook configurations and admission policies."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
+
+from steer.columns.cells import AGE, NAME, Column, label_selector
+
+
+def _param_kind(policy: Any, _now: datetime) -> str:
+    kind = policy.spec.param_kind
+    return f"{kind.api_version}/{kind.kind}" if kind.kind else "<unset>"
+
+
+def _param_ref(binding: Any, _now: datetime) -> str:
+    reference = binding.spec.param_ref
+    if reference.name:
+        return f"{reference.namespace or '*'}/{reference.name}"
+    return label_selector(reference.selector) if reference.HasField("selector") else "<unset>"
+
+
+_WEBHOOKS = [NAME, Column("WEBHOOKS", lambda c, _: str(len(c.webhooks))), AGE]
+_PARAM_KIND = Column("PARAMKIND", _param_kind)
+_BINDING = [NAME, Column("POLICYNAME", lambda b, _: b.spec.policy_name), Column("PARAMREF", _param_ref), AGE]
+
+ADMISSION: dict[str, list[Column]] = {
+    "MutatingWebhookConfiguration": _WEBHOOKS,
+    "ValidatingWebhookConfiguration": _WEBHOOKS,
+    "MutatingAdmissionPolicy": [NAME, Column("MUTATIONS", lambda p, _: str(len(p.spec.mutations))), _PARAM_KIND, AGE],
+    "ValidatingAdmissionPolicy": [
+        NAME,
+        Column("VALIDATIONS", lambda p, _: str(len(p.spec.validations))),
+        _PARAM_KIND,
+        AGE,
+    ],
+    "MutatingAdmissionPolicyBinding": _BINDING,
+    "ValidatingAdmissionPolicyBinding": _BINDING,
+}
