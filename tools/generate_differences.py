@@ -9,7 +9,9 @@ ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs" / "differences.md"
 SOURCE = ROOT / "tests" / "parity" / "differences.toml"
 HEADING = "## Intended differences\n"
-INTRODUCTION = "`tools/generate_differences.py` writes this part from `tests/parity/differences.toml`."
+INTRODUCTION = """\
+`./dev test-parity` plays the same scenarios on Kubernetes 1.34 and on Steersman, and fails on a difference that is not
+listed here ([how](../tests/parity/README.md)). `tools/generate_differences.py` writes this part."""
 TITLES = {
     "better": "Improvements",
     "released": "Behaviour of earlier releases",
@@ -22,9 +24,9 @@ OPTIONAL = {"more", "findings", "requests", "kubectl"}
 
 def page() -> str:
     """Return the page with the current list of differences."""
-    rows: dict[str, list[str]] = {reason: [] for reason in TITLES}
+    rows: dict[str, list[str]] = {reason: [] for reason in (*TITLES, "fault")}
     for entry in tomllib.loads(SOURCE.read_text())["difference"]:
-        if not REQUIRED <= entry.keys() <= REQUIRED | OPTIONAL or entry["reason"] not in TITLES:
+        if not REQUIRED <= entry.keys() <= REQUIRED | OPTIONAL or entry["reason"] not in rows:
             raise SystemExit(f"{SOURCE}: invalid entry for {entry.get('area')}; the head of the file has the format")
         why = f"{entry['why']} ({entry['more']})" if "more" in entry else entry["why"]
         rows[entry["reason"]].append(f"| {entry['area']} | {entry['steersman']} | {why} |")

@@ -58,10 +58,12 @@ class KubernetesPlane:
             *["--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://kubernetes.default.svc"],
             *["--service-account-key-file", server, "--service-account-signing-key-file", server, *apiserver_flags],
         )
-        eventually_sync(self._answers, START_S)
+        eventually_sync(lambda: self._answers("/api/v1/namespaces/default"), START_S)
 
     def start_client(self, name: str, *flags: str) -> None:
         """Start kube-scheduler or kube-controller-manager, without a port of its own and without a rate limit."""
+        # kube-controller-manager exits if the apiserver is not healthy within 10 s.
+        eventually_sync(lambda: self._answers("/readyz"), START_S)
         self.run(
             *[str(program(name)), "--kubeconfig", str(self.kubeconfig), "--leader-elect=false"],
             *["--kube-api-qps=5000", "--kube-api-burst=5000", "--bind-address=127.0.0.1", "--secure-port=0", *flags],
@@ -101,13 +103,17 @@ class KubernetesPlane:
         }
         self.kubeconfig.write_text(json.dumps(configuration))
 
-    def _answers(self) -> bool:
+    def check_running(self) -> None:
+        """Fail, with the logs, if a program has ended."""
         if any(process.poll() is not None for process in self.processes):
             logs = "".join(f"\n{path.name}:\n{path.read_text()[-2000:]}" for path in self.folder.glob("*.log"))
-            raise AssertionError(f"Kubernetes did not start:{logs}")
+            raise AssertionError(f"Kubernetes has stopped:{logs}")
+
+    def _answers(self, path: str) -> bool:
+        self.check_running()
         try:
             with closing(self.connect()) as connection:
-                connection.request("GET", "/api/v1/namespaces/default")
+                connection.request("GET", path)
                 return connection.getresponse().status == http.HTTPStatus.OK
         except (OSError, http.client.HTTPException):
             return False
