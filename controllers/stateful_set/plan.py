@@ -140,12 +140,22 @@ class _Planner:
         room = max(1, allowed) - (len(self._wanted) - sum(map(self._is_available, self._pods.values())))
         planned = {pod.metadata.uid for pod in (*self.plan.delete, *self.plan.replace)}
         updated = self._wanted[self._partition :]
+        # Pods that have or will get the new template, and do not work with it yet.
+        unproven = len(updated) - sum(
+            self._is_available(pod) or _is_outdated(pod, self._revisions.update)
+            for ordinal, pod in self._pods.items()
+            if ordinal in updated
+        )
+        # An old pod that is unavailable costs no availability. But it may recover, and the new template may be broken.
+        room_for_unavailable = max(1, allowed) - unproven if unproven else len(updated)
         for ordinal in sorted((each for each in self._pods if each in updated), reverse=True):
             pod = self._pods[ordinal]
             if not _is_outdated(pod, self._revisions.update) or pod.metadata.uid in planned:
                 continue
             if not self._is_available(pod):
-                self.plan.delete.append(pod)
+                if room_for_unavailable > 0:
+                    room_for_unavailable -= 1
+                    self.plan.delete.append(pod)
             elif room > 0:
                 room -= 1
                 self.plan.delete.append(pod)

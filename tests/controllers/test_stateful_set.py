@@ -72,6 +72,11 @@ def pods_of(shown: str) -> list[Pod]:
         (rolling(max_unavailable={"int_val": 2}), "0:old 1:old 2:old", "", "2 1"),
         ({**PARALLEL, **rolling(max_unavailable={"int_val": 2})}, "0:old 1:old 2:new,unready", "", "1"),
         ({**PARALLEL, **rolling()}, "0:old,unready 1:old 2:old", "", "0"),
+        ({**PARALLEL, **rolling()}, "0:old,unready 1:old,unready 2:old,unready", "", "2 1 0"),
+        # A stuck rollout does not spread to old pods that are unready for a moment.
+        ({**PARALLEL, **rolling()}, "0:old,unready 1:old,unready 2:new,unready", "", ""),
+        ({**PARALLEL, **rolling()}, "0:old 1:old,unready 2:old,terminating", "", ""),
+        ({**PARALLEL, **rolling(max_unavailable={"int_val": 2})}, "0:old,unready 1:old,unready 2:new,unready", "", "1"),
         ({"update_strategy": {"type": "OnDelete"}}, "0:old 1:old 2:old", "", ""),
         ({"update_strategy": {"type": "OnDelete"}}, "0:old 2:old", "1:new", ""),
         # The pod of a rollout that was given up is replaced, although it never becomes ready.
