@@ -13,6 +13,7 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import job_end
 
 from controllers.job import plan as planning
+from controllers.job.backoff import Failures
 from controllers.job.pods import FINALIZER
 from controllers.ownership.owned_objects import OwnedObjects
 from controllers.ownership.owner_status import OwnerStatus
@@ -39,12 +40,14 @@ class JobController:
         self._pods = OwnedObjects(manager, Job, Pod, field_manager=FIELD_MANAGER, finalizer=FINALIZER)
         # End of the pause by uid, in monotonic time.
         self._paused_until_s: dict[str, float] = {}
+        self._failures: dict[str, Failures] = {}
         manager.informer(Job).on_change(self._forget_deleted)
         manager.reconciler(Job, owns=[Pod], watches={Pod: self._pods.adopters}, workers=8)(self.reconcile)
 
     def _forget_deleted(self, old: Any, new: Any) -> None:
-        if new is None:
+        if old is not None and (new is None or new.metadata.uid != old.metadata.uid):
             self._paused_until_s.pop(old.metadata.uid, None)
+            self._failures.pop(old.metadata.uid, None)
 
     async def reconcile(self, key: Key) -> Result | None:
         """Create, count and delete pods of a job, and update its status."""
@@ -55,7 +58,10 @@ class JobController:
         if pause_s > 0:
             return Result(requeue_after_s=pause_s)
         pods = self._pods.controlled_by(job) if job_end(job) is not None else await self._pods.claim(job)
-        decided = planning.plan(job, pods, self._clock.now())
+        past = self._failures.pop(job.metadata.uid, Failures()).with_pods(job, pods)
+        if past.times and job_end(job) is None:
+            self._failures[job.metadata.uid] = past
+        decided = planning.plan(job, pods, self._clock.now(), past=past)
         failure: errors.ApiError | None = None
         if decided.create:
             try:
@@ -65,7 +71,7 @@ class JobController:
             except errors.ApiError as error:
                 failure = error
             pods = self._pods.controlled_by(job)
-            decided = planning.plan(job, pods, self._clock.now(), failure.message if failure else "")
+            decided = planning.plan(job, pods, self._clock.now(), failure.message if failure else "", past)
         if decided.status != job.status:
             try:
                 job = await self._jobs.write(job, decided.status)

@@ -12,7 +12,7 @@ from steersman.clock import from_timestamp, to_timestamp
 from steersman.rules.conditions import condition, has_condition, is_ready, job_end, set_condition
 from steersman.rules.validation.workloads import indexes
 
-from controllers.job.backoff import delay_s, index_delay_s
+from controllers.job.backoff import Failures, index_delay_s
 from controllers.job.outcome import FAILURE, FINAL, Outcome, deadline_s, outcome
 from controllers.job.pods import has_failed, index_of, is_indexed, is_tracked, replaces_only_failed
 from controllers.job.tally import NOTED_MAX, Tally, count, is_counted_failure
@@ -57,7 +57,7 @@ class _Pods:
     held_back: str = ""
 
 
-def plan(job: Any, pods: Sequence[Any], now: datetime, failure: str = "") -> JobPlan:
+def plan(job: Any, pods: Sequence[Any], now: datetime, failure: str = "", past: Failures | None = None) -> JobPlan:
     """Return the plan.
 
     Args:
@@ -65,6 +65,7 @@ def plan(job: Any, pods: Sequence[Any], now: datetime, failure: str = "") -> Job
         pods: the pods that it controls.
         now: present time.
         failure: why pods could not be created; empty when they could.
+        past: the failures of earlier plans, whose pods may be gone.
     """
     if job_end(job) is not None:
         return JobPlan(job.status, release=[pod for pod in pods if is_tracked(pod)])
@@ -76,7 +77,7 @@ def plan(job: Any, pods: Sequence[Any], now: datetime, failure: str = "") -> Job
     elif end is not None:
         changes = _Pods(delete=[*tally.active, *tally.abandoned][:BURST])
     else:
-        changes = _pods(job, pods, tally, now)
+        changes = _pods(job, pods, tally, now, past or Failures())
     status = type(job.status)()
     status.CopyFrom(job.status)
     release = _settle(job, pods, tally, end, status)
@@ -109,7 +110,7 @@ def _soonest(*delays_s: float | None) -> float | None:
 # --- pods -----------------------------------------------------------------------------------------------------------
 
 
-def _pods(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> _Pods:
+def _pods(job: Any, pods: Sequence[Any], tally: Tally, now: datetime, past: Failures) -> _Pods:
     """Plan the pods of a job without an outcome. Creations wait until superfluous pods are deleted."""
     surplus = [*tally.abandoned, *_surplus(job, tally)][:BURST]
     if surplus or job.spec.suspend:
@@ -123,7 +124,7 @@ def _pods(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> _Pods:
         return _Pods(held_back=held_back)
     if job.spec.HasField("backoff_limit_per_index"):
         return _replacements(job, pods, tally, missing, now)
-    pause_s = delay_s(pods, now)
+    pause_s = past.with_pods(job, pods).delay_s(now)
     if pause_s > 0:
         return _Pods(look_again_s=pause_s)
     if is_indexed(job):

@@ -53,6 +53,21 @@ def test_a_job_runs_its_pods_in_parallel_until_enough_have_succeeded() -> None:
     run(scenario)
 
 
+def test_deleted_pods_are_replaced_later_and_later() -> None:
+    async def scenario(plane: ControlPlane) -> None:
+        await plane.api.jobs.create(job())
+        starts = []
+        while len(starts) < 4:
+            await asyncio.sleep(1)
+            for pod in await running(plane.api):
+                starts.append(plane.clock.monotonic())
+                await plane.api.pods.delete(pod, grace_period_s=0)
+        pauses = [later - earlier for earlier, later in pairwise(starts)]
+        assert pauses == pytest.approx([10, 20, 40], abs=3)
+
+    run(scenario)
+
+
 def test_failed_pods_are_replaced_later_and_later_until_the_limit() -> None:
     async def scenario(plane: ControlPlane) -> None:
         loop = asyncio.get_running_loop()

@@ -13,7 +13,7 @@ from steersman.rules.conditions import condition, has_condition
 from steersman.rules.defaults import job as defaults
 
 from controllers.job import plan as planning
-from controllers.job.backoff import delay_s, index_delay_s
+from controllers.job.backoff import Failures, index_delay_s
 from controllers.job.failure_policy import reaction_to
 from controllers.job.plan import JobPlan
 from controllers.job.pods import FINALIZER, INDEX, INDEX_FAILURES, index_of
@@ -95,7 +95,7 @@ def test_a_terminating_pod_counts_as_failed_unless_only_failed_pods_are_replaced
     found = plan(a_job(pod_replacement_policy=replacement), terminating(a_pod("a")))
     assert list(found.status.uncounted_terminated_pods.failed) == counted
     assert (found.status.active, found.status.terminating) == (active, 1)
-    assert len(found.create) == len(counted)
+    assert (found.create, found.look_again_s is not None) == ([], bool(counted))
 
 
 # --- number of pods -------------------------------------------------------------------------------------------------
@@ -276,6 +276,10 @@ def test_a_pod_can_match_by_its_conditions() -> None:
 
 
 # --- back-off -------------------------------------------------------------------------------------------------------
+
+
+def delay_s(pods, now):
+    return Failures().with_pods(job(), pods).delay_s(now)
 
 
 @pytest.mark.parametrize(
