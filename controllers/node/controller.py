@@ -18,6 +18,7 @@ from steersman.controller.manager import Manager
 from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
+from steersman.rules import heartbeats
 from steersman.rules.conditions import condition, is_active, is_terminating, set_condition
 from steersman.rules.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
 
@@ -31,6 +32,8 @@ log = structlog.get_logger(__name__)
 
 MANAGER = "node-controller"
 LEASES = "kube-node-lease"
+# Time for the informers to catch up.
+CATCH_UP_S = 0.5
 
 
 @dataclass(frozen=True)
@@ -76,6 +79,8 @@ class NodeController:
         # Time at which the last eviction started, by zone.
         self._evicted_at_s: dict[str, float] = {}
         self._zones: tuple[float, Mapping[str, float]] = (float("-inf"), {})
+        # When evictions were last found suspended, because no node was heard.
+        self._all_silent_at_s = float("-inf")
         # Allocated ranges that the informer may not show yet.
         self._given: dict[str, list[str]] = {}
         self._pods.add_index(BY_NODE, node_of)
@@ -137,6 +142,8 @@ class NodeController:
         if remaining_s <= 0:
             unknown = lifecycle.unknown_status(node, self._clock.now())
             if unknown is not None:
+                if await self._has_unseen_news(name):
+                    return Result(requeue_after_s=CATCH_UP_S)
                 changed = Node()
                 changed.CopyFrom(node)
                 changed.status.CopyFrom(unknown)
@@ -150,6 +157,23 @@ class NodeController:
         if remaining_s > 0:
             next_s = min(next_s, remaining_s + 0.01)
         return Result(requeue_after_s=min(self._settings.monitor_period_s, next_s))
+
+    async def _has_unseen_news(self, name: str) -> bool:
+        """Return whether the store has a sign of life of a node that the informer does not show yet.
+
+        After a pause, timers fire before the events that have queued up meanwhile are read.
+        """
+        selector = {heartbeats.IDENTITY_LABEL: heartbeats.IDENTITY}
+        reports = await self._api.leases.list(namespace=heartbeats.NAMESPACE, label_selector=selector)
+        signs = [lease for lease in reports if name in heartbeats.nodes_in(lease, heartbeats.CONNECTED)]
+        with suppress(errors.NotFound):
+            signs.append(await self._api.leases.get(name, namespace=LEASES))
+        for lease in signs:
+            known = self._leases.get(Key(lease.metadata.namespace, lease.metadata.name))
+            if known is None or known.spec.renew_time != lease.spec.renew_time:
+                return True
+        # The reads may have waited for a paused apiserver.
+        return self._heartbeats.remaining_s(name, self._clock.monotonic()) > 0
 
     async def _give_ranges(self, node: Node) -> None:
         name = node.metadata.name
@@ -181,9 +205,12 @@ class NodeController:
         found = zones.evictions_per_s(nodes, self._settings.eviction)
         if not found and rates:
             log.warning("all nodes are unreachable, evictions suspended", nodes=len(nodes))
-        elif found and not rates and counted_at_s > float("-inf"):
+        elif found and now_s - self._all_silent_at_s <= 2 * self._settings.monitor_period_s:
             # The control plane itself may have been disconnected. Restart every node's grace period.
             self._restart_grace()
+        # Nodes that are still starting are not ready, but not silent either.
+        is_silent = any(not self._heartbeats.is_fresh(node.metadata.name, now_s) for node in self._nodes.shared.list())
+        self._all_silent_at_s = now_s if is_silent and not found else float("-inf")
         self._zones = (now_s, found)
         return found
 
@@ -262,6 +289,8 @@ class NodeController:
             return self._settings.monitor_period_s
         if remaining_s > 0:
             return remaining_s + 0.01
+        if await self._has_unseen_news(name):
+            return CATCH_UP_S
         for pod in pods:
             metadata = pod.metadata
             log.info("removing fenced pod of a lost node", pod=f"{metadata.namespace}/{metadata.name}", node=name)
@@ -286,17 +315,17 @@ class NodeController:
 
     async def _evict(self, node: Node) -> float:
         """Delete the pods whose toleration has expired; return the seconds until the next expiry."""
-        next_s = self._settings.monitor_period_s
         age_s = self._taint_ages(node)
-        for pod in self._pods.shared.by_index(BY_NODE, node.metadata.name):
-            if not is_active(pod):
-                continue
-            due_s = lifecycle.evict_in_s(pod, node.spec.taints, age_s)
-            if due_s is None:
-                continue
-            if due_s > 0:
-                next_s = min(next_s, due_s + 0.01)
-                continue
+        pods = [pod for pod in self._pods.shared.by_index(BY_NODE, node.metadata.name) if is_active(pod)]
+        times = [(pod, lifecycle.evict_in_s(pod, node.spec.taints, age_s)) for pod in pods]
+        next_s = min([self._settings.monitor_period_s, *(due_s + 0.01 for _, due_s in times if due_s)])
+        due = [pod for pod, due_s in times if due_s == 0]
+        is_unreachable = any(taint.key == lifecycle.UNREACHABLE for taint in node.spec.taints)
+        # A toleration may have run out while this controller could not hear the node's return.
+        if due and is_unreachable and await self._has_unseen_news(node.metadata.name):
+            others = [taint for taint in node.spec.taints if taint.key != lifecycle.UNREACHABLE]
+            due, next_s = [pod for pod in due if lifecycle.evict_in_s(pod, others, age_s) == 0], CATCH_UP_S
+        for pod in due:
             key = f"{pod.metadata.namespace}/{pod.metadata.name}"
             self._recorder.event(pod, "Normal", "TaintManagerEviction", f"Marking for deletion Pod {key}")
             try:

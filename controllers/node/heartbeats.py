@@ -6,6 +6,9 @@
     no stream, but it renews its Lease             `lease_grace_s` after the last renewal
 
 Neither the clocks of nodes nor steps of the controller's clock matter: a renewal counts from when it was seen here.
+
+Apiservers renew their leases every few seconds. While no renewal arrives, this controller is cut off: it was paused,
+or its apiserver or the store was. No node is unreachable meanwhile, and all get their full grace period after it.
 """
 
 from __future__ import annotations
@@ -67,12 +70,26 @@ class HeartbeatMonitor:
         self._signs: dict[str, _Sign] = {}
         self._reports: dict[str, _Report] = {}
         self._lost: dict[str, float] = {}
+        # When any apiserver last renewed its lease.
+        self._heard_at_s: float | None = None
 
     def reset(self) -> None:
         """Give every node its full grace period again, after an outage during which heartbeats were missed."""
         self._signs.clear()
         self._lost.clear()
         self._reports.clear()
+
+    def is_cut_off(self, now_s: float) -> bool:
+        """Return whether no apiserver was seen to renew its lease in time."""
+        return self._heard_at_s is not None and now_s - self._heard_at_s > self._expire_s
+
+    def _hear(self, now_s: float) -> None:
+        """Record a renewal by an apiserver. After a gap, restart every grace period."""
+        if self.is_cut_off(now_s):
+            self._signs = {name: replace(sign, seen_at_s=now_s) for name, sign in self._signs.items()}
+            self._reports = {name: replace(report, seen_at_s=now_s) for name, report in self._reports.items()}
+            self._lost = dict.fromkeys(self._lost, now_s)
+        self._heard_at_s = now_s
 
     def forget(self, node: str) -> None:
         """Drop a deleted node."""
@@ -93,9 +110,11 @@ class HeartbeatMonitor:
 
     def observe_apiserver(self, name: str, lease: Any | None, now_s: float) -> frozenset[str]:
         """Record the lease of an apiserver, None if it was deleted; return the nodes whose connection changed."""
+        renewal = lease.spec.renew_time.SerializeToString() if lease is not None else None
+        if lease is not None and renewal != self._reports.get(name, _NO_REPORT).renewal:
+            self._hear(now_s)
         before, after = self._reports.pop(name, _NO_REPORT), _NO_REPORT
         if lease is not None:
-            renewal = lease.spec.renew_time.SerializeToString()
             seen_at_s = before.seen_at_s if before.renewal == renewal else now_s
             after = _Report(nodes_in(lease, CONNECTED), nodes_in(lease, LOST), renewal, seen_at_s, self._expire_s)
         if before.is_live(now_s):
@@ -132,6 +151,8 @@ class HeartbeatMonitor:
 
     def is_lost(self, node: str, now_s: float) -> bool:
         """Return whether the heartbeat stream of a node fell silent, and nothing was heard of it since."""
+        if self.is_cut_off(now_s):
+            return False
         if node not in self._lost and not self.is_connected(node, now_s):
             # The apiserver that received its heartbeats may have failed with it.
             expired_at_s = max(
@@ -147,7 +168,7 @@ class HeartbeatMonitor:
 
     def remaining_s(self, node: str, now_s: float) -> float:
         """Return the seconds until a node counts as unreachable; 0 or less: it is unreachable."""
-        if self.is_connected(node, now_s):
+        if self.is_connected(node, now_s) or self.is_cut_off(now_s):
             return self._expire_s + self._lost_grace_s
         if self.is_lost(node, now_s):
             return self._lost[node] + self._lost_grace_s - now_s

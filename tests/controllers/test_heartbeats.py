@@ -36,7 +36,7 @@ def test_a_connected_node_is_never_unreachable() -> None:
 
 def test_a_silent_node_is_lost_after_its_grace_period() -> None:
     seen = monitor()
-    seen.observe_apiserver("a", apiserver(1, connected="n1 n2"), 1)
+    seen.observe_apiserver("a", apiserver(1, connected="n1 n2"), 7)
     assert seen.observe_apiserver("a", apiserver(2, connected="n2", lost="n1"), 10) == {"n1"}
     assert seen.remaining_s("n1", 10 + LOST_GRACE_S - 0.1) > 0
     assert seen.remaining_s("n1", 10 + LOST_GRACE_S) <= 0
@@ -62,7 +62,8 @@ def test_a_lost_node_that_connects_elsewhere_or_renews_its_lease_is_back() -> No
 def test_the_nodes_of_a_failed_apiserver_are_lost_unless_they_connect_to_another() -> None:
     seen = monitor()
     seen.observe_apiserver("a", apiserver(1, connected="n1 n2"), 0)
-    seen.observe_apiserver("b", apiserver(1, connected="n2"), EXPIRE_S + 0.5)
+    seen.observe_apiserver("b", apiserver(1), 4)
+    seen.observe_apiserver("b", apiserver(2, connected="n2"), EXPIRE_S + 0.5)
     assert seen.is_lost("n1", EXPIRE_S + 1)
     assert not seen.is_lost("n2", EXPIRE_S + 1)
 
@@ -80,7 +81,21 @@ def test_an_outage_restarts_every_grace_period() -> None:
     seen = monitor()
     seen.observe_apiserver("a", apiserver(1, lost="n1"), 0)
     seen.reset()
+    seen.observe_apiserver("a", apiserver(2), 100)
     assert seen.remaining_s("n1", 100) == LEASE_GRACE_S
+
+
+def test_no_node_is_lost_while_no_apiserver_is_heard_and_all_get_their_grace_afterwards() -> None:
+    seen = monitor()
+    seen.observe_node("by-lease", node_lease(1), None, 0)
+    seen.observe_apiserver("a", apiserver(1, connected="connected", lost="lost"), 0)
+    for node in ("connected", "lost", "by-lease"):
+        assert seen.remaining_s(node, 500) > 0
+        assert seen.fenced_in_s(node, 500) is None
+    # After its pause, the apiserver has missed heartbeats.
+    seen.observe_apiserver("a", apiserver(2, lost="connected lost"), 500)
+    remaining_s = [seen.remaining_s(node, 500) for node in ("connected", "lost", "by-lease")]
+    assert remaining_s == [LOST_GRACE_S, LOST_GRACE_S, LEASE_GRACE_S]
 
 
 def test_a_node_that_reconnects_is_not_lost_because_an_apiserver_failed_before() -> None:
@@ -112,10 +127,11 @@ def test_a_node_that_renews_its_lease_after_the_failure_of_its_apiserver_is_not_
     seen = monitor()
     seen.observe_node("n1", node_lease(1), None, 0)
     seen.observe_apiserver("failed", apiserver(1, connected="n1"), 0)
+    seen.observe_apiserver("b", apiserver(1), 6)
     assert seen.is_lost("n1", EXPIRE_S + 1)
     seen.observe_node("n1", node_lease(2), None, 12)
     assert not seen.is_lost("n1", 12)
-    assert seen.remaining_s("n1", 20) == 12 + LEASE_GRACE_S - 20
+    assert seen.remaining_s("n1", 13) == 12 + LEASE_GRACE_S - 13
 
 
 def test_a_longer_interval_extends_the_leases_of_apiservers_and_the_fence() -> None:

@@ -164,6 +164,24 @@ def test_nodes_that_are_lost_together_give_up_their_pods_one_after_the_other() -
                 await asyncio.sleep(0.5)
                 while len(await leaving(plane)) > len(times):
                     times.append(plane.clock.monotonic())
-            assert 9 <= times[1] - times[0] < 16
+            assert times[0] < 11 and 9 <= times[1] - times[0] < 16
+
+    run_virtual(main())
+
+
+@pytest.mark.parametrize("pause_s", [15, 60, 3600])
+def test_a_pause_of_the_control_plane_costs_no_node_its_pods(pause_s: int) -> None:
+    async def main() -> None:
+        async with testing.control_plane("apiserver") as plane, controlled(plane):
+            for index in range(3):
+                await plane.node(f"n{index}")
+                await place(plane, f"p{index}", f"n{index}")
+            for phase in range(6):
+                await asyncio.sleep(30.3 + phase)
+                # No callback runs meanwhile, and all timers are overdue afterwards.
+                asyncio.get_running_loop().pass_time(pause_s)
+                await asyncio.sleep(20)
+                assert await leaving(plane) == []
+            assert not [event for event in await plane.api.events.list() if event.reason == "NodeNotReady"]
 
     run_virtual(main())
