@@ -50,8 +50,12 @@ TasksMax=infinity
 [Install]
 WantedBy={target}
 """
-# Containers outlive the runtime, and are in cgroups of their own.
-_RUNTIME = "KillMode=process\nDelegate=yes\n"
+_MORE = {
+    # Containers outlive the runtime, and are in cgroups of their own.
+    "containerd": "KillMode=process\nDelegate=yes\n",
+    # The watchdog of fenced pods outlives the agent.
+    "nodeagent": "KillMode=process\n",
+}
 
 
 # It is stopped before the services that it is started after.
@@ -163,7 +167,7 @@ def unit(program: Program, log_level: str) -> str:
         command=" ".join(map(quote, program.words(log_level))),
         stop_wait_s=program.stop_wait_s,
         niceness=program.niceness,
-        more=(_RUNTIME if program.name == "containerd" else "")
+        more=_MORE.get(program.name, "")
         + (f"OOMScoreAdjust={program.oom_score_adj}\n" if program.oom_score_adj else ""),
     )
 

@@ -62,6 +62,8 @@ class Fence:
         self._watchdog: subprocess.Popen[bytes] | None = None
         folder.mkdir(parents=True, exist_ok=True)
         before = watchdog.read(folder)
+        # Watched from the start: an agent that cannot reach an apiserver does not learn of its pods.
+        self._inherited_pods = set(before.pods) if before else set()
         # Without pods, the last agent was stopped and has reported that. Its pods run on until this one has connected.
         self._inherited_s = before.deadline_s if before and before.pods else watchdog.uptime_s() + self._fence_s
 
@@ -79,7 +81,7 @@ class Fence:
             self._refused = True
             return False
         # Before the start: this process may hang right after it.
-        self._watch({*self._pods, self._cgroup_of(pod)})
+        self._watch({*self._pods, *self._inherited_pods, self._cgroup_of(pod)})
         return True
 
     async def run(self) -> None:
@@ -99,7 +101,9 @@ class Fence:
             self._refused = False
             for worker in fenced:
                 worker.wake()
-        self._watch({self._cgroup_of(worker.pod) for worker in fenced if worker.pod is not None})
+        known = {self._cgroup_of(worker.pod) for worker in fenced if worker.pod is not None}
+        self._inherited_pods = {pod for pod in self._inherited_pods - known if pod.exists()}
+        self._watch(known | self._inherited_pods)
 
     def _watch(self, pods: set[Path]) -> None:
         """Move the deadline, replace the watched pods, and start the watchdog if necessary."""

@@ -42,3 +42,7 @@ def test_the_services_that_a_cluster_cannot_lose_are_protected_from_the_oom_kill
     protected = {each.name for each in programs if "\nOOMScoreAdjust=-99" in unit(each, "info")}
     assert protected - {"containerd"} == {"store", "apiserver", "nodeagent", "netproxy"}
     assert ("containerd" in protected) == (containerd.oci_runtime(has_own_cgroup_mounts=False) == "runc")
+
+
+def test_the_watchdog_of_fenced_pods_is_not_killed_with_the_agent() -> None:
+    assert "\nKillMode=process\n" in unit(Program("nodeagent", ["agent"]), "info")

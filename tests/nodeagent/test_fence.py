@@ -18,6 +18,7 @@ from steersman.rules.heartbeats import FAILOVER, FENCE_S, FENCED
 from nodeagent.fence import watchdog
 from nodeagent.fence.fence import Fence, write_pods
 from nodeagent.pod.status import Rejection
+from tests.support.eventually import eventually
 
 
 class Uptime:
@@ -94,6 +95,19 @@ async def test_a_pod_is_evicted_when_its_deadline_passes(folder: Path, uptime: U
     await agent.check()
     assert worker.evicted
     assert not agent.fence.permits(worker.pod)
+
+
+async def test_an_agent_that_does_not_know_its_pods_yet_starts_a_watchdog_for_them(folder: Path) -> None:
+    cgroup = folder / "pod1"
+    cgroup.mkdir()
+    write_pods(folder, [cgroup])
+    watchdog.write_deadline(folder, watchdog.uptime_s())
+    fence = Fence(folder, RealClock(), silent_s=lambda: float("inf"), workers=list, cgroup_of=Path)
+    running = asyncio.create_task(fence.run())
+    try:
+        await eventually((cgroup / "cgroup.kill").exists)
+    finally:
+        running.cancel()
 
 
 async def test_a_new_agent_keeps_the_deadline_of_one_that_died(folder: Path, uptime: Uptime) -> None:
