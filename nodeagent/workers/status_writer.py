@@ -83,7 +83,8 @@ class StatusWriter:
         backoff = Backoff(base_s=0.05, limit_s=5.0)
         while self._next is not None and not self.gone:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._is_due.wait(), self._intermediate_from - self._clock.monotonic())
+                async with asyncio.timeout(self._intermediate_from - self._clock.monotonic()):
+                    await self._is_due.wait()
             assert self._pod is not None
             status = self._next
             if pod_status.equal_status(status, self._pod.status):

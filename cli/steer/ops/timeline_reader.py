@@ -108,7 +108,8 @@ async def _versions_since(client: Any, name: str, namespace: str, obj: Any, sinc
         patience_s = BEGIN_S
         while True:
             try:
-                event = await asyncio.wait_for(anext(events), patience_s)
+                async with asyncio.timeout(patience_s):
+                    event = await anext(events)
             except TimeoutError:
                 break
             if event.type == BOOKMARK:
