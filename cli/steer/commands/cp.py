@@ -15,6 +15,7 @@ from steer.args import session
 from steer.args.params import Command
 from steer.errors import USAGE, CommandError
 from steer.output.results import print_note
+from steer.output.stream_writer import write_bytes
 
 EPILOG = """\b
 Examples:
@@ -93,8 +94,7 @@ def command(
                 where = {"namespace": start.namespace, "container": container}
                 if target == STREAM:
                     async for piece in file_copy.stream_from(api, start.pod, start.path, **where):
-                        sys.stdout.buffer.write(piece)
-                    sys.stdout.buffer.flush()
+                        await write_bytes(piece)
                     return
                 await file_copy.copy_from(
                     api, start.pod, start.path, target, preserve=not no_preserve, warn=_warn, **where

@@ -14,6 +14,7 @@ from steer.args import session
 from steer.args.params import DURATION, Command, pod_timeout_option
 from steer.errors import FAILED, NOT_FOUND, USAGE, CommandError, describe_api_error, print_error
 from steer.output import color
+from steer.output.stream_writer import write_bytes, write_text
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -172,22 +173,14 @@ async def _plain(api: Api, request: Any) -> None:
     """Copy one log to standard output; on a terminal, control characters are escaped."""
     if not sys.stdout.isatty():
         async for piece in api.pods.rpc.logs(request):
-            sys.stdout.buffer.write(piece)
-            sys.stdout.buffer.flush()
+            await write_bytes(piece)
         return
     from steer.output.sanitizer import Sanitizer
 
     harmless = Sanitizer()
     async for piece in api.pods.rpc.logs(request):
-        _write(harmless.text(piece))
-    _write(harmless.text(b"", final=True))
-
-
-def _write(text: str) -> None:
-    from steer.output import printers
-
-    if text:
-        printers.write(text, end="")
+        await write_text(harmless.text(piece))
+    await write_text(harmless.text(b"", final=True))
 
 
 async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool, ignore_errors: bool) -> int:
@@ -202,14 +195,13 @@ async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool,
         name = f"[pod/{request.name}/{request.container}] " if prefix else ""
         front = (color.colored(name, _COLOURS[number % len(_COLOURS)]) if in_colour else name) if name else ""
         try:
-            async for line in _lines(api, request):
+            async for lines in _lines(api, request):
                 if sys.stdout.isatty():
                     from steer.output.sanitizer import Sanitizer
 
-                    _write(front + Sanitizer().text(line, final=True))
+                    await write_text("".join(front + Sanitizer().text(line, final=True) for line in lines))
                 else:
-                    sys.stdout.buffer.write(front.encode() + line)
-                    sys.stdout.buffer.flush()
+                    await write_bytes(b"".join(front.encode() + line for line in lines))
         except errors.ApiError as error:
             if isinstance(error, (errors.Unauthenticated, errors.Forbidden)) or (
                 isinstance(error, errors.Unavailable) and not error.reason
@@ -227,12 +219,12 @@ async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool,
     return code
 
 
-async def _lines(api: Api, request: Any) -> AsyncIterator[bytes]:
-    """Yield complete lines of a log; a newline is added to the last one if missing."""
+async def _lines(api: Api, request: Any) -> AsyncIterator[list[bytes]]:
+    """Yield the complete lines of a log as they arrive; a newline is added to the last one if missing."""
     rest = b""
     async for piece in api.pods.rpc.logs(request):
         *whole, rest = (rest + piece).split(b"\n")
-        for line in whole:
-            yield line + b"\n"
+        if whole:
+            yield [line + b"\n" for line in whole]
     if rest:
-        yield rest + b"\n"
+        yield [rest + b"\n"]

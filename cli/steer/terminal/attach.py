@@ -79,6 +79,7 @@ async def attach_terminal(api: Api, pod: Any, container: str, *, stdin: bool, tt
     from steersman import errors
     from steersman.core.v1.pod_pb2 import PodAttachRequest, PodAttachStart, PodLogsRequest
 
+    from steer.output.stream_writer import write_bytes
     from steer.terminal.session import raw_terminal, run_session
 
     metadata = pod.metadata
@@ -86,8 +87,7 @@ async def attach_terminal(api: Api, pod: Any, container: str, *, stdin: bool, tt
     if not stdin or not running:
         request = PodLogsRequest(namespace=metadata.namespace, name=metadata.name, container=container, follow=running)
         async for piece in api.pods.rpc.logs(request):
-            sys.stdout.buffer.write(piece)
-            sys.stdout.buffer.flush()
+            await write_bytes(piece)
         return
     if tty:
         print("If you don't see a command prompt, try pressing enter.", file=sys.stderr)

@@ -18,6 +18,7 @@ from typing import Any
 from steersman.core.v1.pod_pb2 import TerminalSize
 
 from steer.output.results import print_note
+from steer.output.stream_writer import write_bytes
 
 PIECE = 32 * 1024
 
@@ -55,17 +56,16 @@ async def run_session(
     async def sent() -> AsyncIterator[Any]:
         while (each := await requests.get()) is not None:
             yield each
+            requests.task_done()
 
     code = 0
     try:
         async for answer in stream(sent()):
             match answer.WhichOneof("message"):
                 case "stdout":
-                    sys.stdout.buffer.write(answer.stdout)
-                    sys.stdout.buffer.flush()
+                    await write_bytes(answer.stdout)
                 case "stderr":
-                    sys.stderr.buffer.write(answer.stderr)
-                    sys.stderr.buffer.flush()
+                    await write_bytes(answer.stderr, sys.stderr)
                 case "exit_code":
                     code = answer.exit_code
     finally:
@@ -85,6 +85,8 @@ async def _read_stdin(requests: asyncio.Queue[Any], request: type[Any]) -> None:
     else:
         while piece := await _next_piece(descriptor):
             requests.put_nowait(request(stdin=piece))
+            # Read no faster than the process does.
+            await requests.join()
     requests.put_nowait(request(stdin_eof=True))
 
 
