@@ -21,6 +21,7 @@ from store.raft.proposer import Proposer
 from store.replica import Replica
 from store.rpc import cluster, kv, lease, maintenance, transactions, watch
 from store.rpc.calls import CallCounts, Headers
+from store.rpc.leader_monitor import LeaderMonitor
 from store.rpc.server import ServiceTable
 from store.watch.hub import WatchHub
 
@@ -68,7 +69,10 @@ class EtcdServices:
             txn_operations_max=config.txn_operations_max,
             wait_compacted=self.compaction_worker.wait_idle,
         )
-        self.watch = watch.WatchServicer(replica, self.hub, headers, progress_interval_s=config.progress_interval_s)
+        leader = LeaderMonitor(lambda: bool(proposer.status().leader), config.election_s)
+        self.watch = watch.WatchServicer(
+            replica, self.hub, headers, leader, progress_interval_s=config.progress_interval_s
+        )
         leases = lease.LeaseServicer(replica, proposer, self.lessor, headers, lambda: random.getrandbits(62) + 1)
         maintenance_servicer = maintenance.MaintenanceServicer(
             replica, proposer, headers, ops, quota_bytes=config.quota_bytes, history=history

@@ -82,6 +82,7 @@ def open_channels(
     return [open_channel(url.rpartition("://")[2].rstrip("/"), options) for url in endpoints]
 
 
+_REQUIRE_LEADER = (("hasleader", "true"),)
 _RANGE, _TXN, _COMPACT, _STATUS = map(attrgetter, ("range", "txn", "compact", "status"))
 
 
@@ -342,7 +343,8 @@ class EtcdStorage(Storage):
         if progress_request is not None:
             progress_request.send = request_progress
         member = self._current
-        call = self._members[member].watch(feed())
+        # A member without a leader gets no more changes, and would answer requests for progress for ever.
+        call = self._members[member].watch(feed(), metadata=_REQUIRE_LEADER if len(self._members) > 1 else ())
         responses = aiter(call)
         # The store answers requests for progress, so a member is frozen if it says nothing.
         silence_s = WATCH_SILENCE_S if len(self._members) > 1 else None
@@ -363,6 +365,8 @@ class EtcdStorage(Storage):
                 events = [_storage_event(event) for event in response.events]
                 seen = max(seen, events[-1].revision if events else response.header.revision)
                 yield StorageBatch(events, seen)
+                if member != self._current:
+                    raise errors.StorageUnavailable("a watch left a member of the store that has failed other calls")
         except TimeoutError as error:
             self._next_member(member)
             raise errors.StorageUnavailable(f"a watch of the store was silent for {silence_s:g} s") from error

@@ -136,7 +136,8 @@ class RaftProposer(Proposer):
 
     @override
     def status(self) -> RaftStatus:
-        leader = self.node.leader
+        # With PreVote, a follower that is cut off starts no election, and PySyncObj never forgets the leader.
+        leader = self.node.leader if self._transport.hears_leader else None
         return RaftStatus(
             self._member,
             member_of(leader) if leader is not None else 0,

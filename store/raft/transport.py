@@ -169,12 +169,13 @@ class RaftTransport(Transport):  # type: ignore[misc]
                 return "duplicate vote"
             if envelope.vote.term == node.raftCurrentTerm:
                 self._counted_votes[1].add(sender)
-        if kind == "vote_request" and not envelope.vote_request.transfer and self._has_leader:
+        if kind == "vote_request" and not envelope.vote_request.transfer and self.hears_leader:
             return "election while the leader is alive"
         return None
 
     @property
-    def _has_leader(self) -> bool:
+    def hears_leader(self) -> bool:
+        """True if this member leads, or has lately heard from a leader."""
         if self.node.state == raft.LEADER:
             return True
         return self._clock() - self._leader_contact < self._leader_timeout_s
@@ -240,7 +241,7 @@ class RaftTransport(Transport):  # type: ignore[misc]
         node = self.node
         if (
             request.term > node.raftCurrentTerm
-            and not self._has_leader
+            and not self.hears_leader
             and node.is_log_up_to_date(request.last_index, request.last_term)
         ):
             envelope = self._envelope(sender)
@@ -249,7 +250,7 @@ class RaftTransport(Transport):  # type: ignore[misc]
 
     def _on_pre_vote(self, sender: int, term: int) -> None:
         node = self.node
-        if term != node.raftCurrentTerm + 1 or term != self._pre_votes[0] or self._has_leader:
+        if term != node.raftCurrentTerm + 1 or term != self._pre_votes[0] or self.hears_leader:
             return
         self._pre_votes[1].add(sender)
         if node.is_quorum(self._pre_votes[1]):

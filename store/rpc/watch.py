@@ -9,8 +9,10 @@ from typing import Any
 
 from etcd.rpc_pb2 import WatchRequest
 
+from store.errors import NoLeader
 from store.replica import Replica
 from store.rpc.calls import Headers, StreamMethod
+from store.rpc.leader_monitor import LeaderMonitor
 from store.watch.hub import WatchHub
 from store.watch.stream import WatchStream
 
@@ -20,11 +22,14 @@ SERVICE = "etcdserverpb.Watch"
 class WatchServicer:
     """Serves watch streams."""
 
-    def __init__(self, replica: Replica, hub: WatchHub, headers: Headers, *, progress_interval_s: float) -> None:
+    def __init__(
+        self, replica: Replica, hub: WatchHub, headers: Headers, leader: LeaderMonitor, *, progress_interval_s: float
+    ) -> None:
         """Create the servicer. Watches with `progress_notify` get a response at least every `progress_interval_s`."""
         self._replica = replica
         self._hub = hub
         self._headers = headers
+        self._leader = leader
         self._progress_interval_s = progress_interval_s
         self._streams: set[WatchStream] = set()
         self._closing = asyncio.Event()
@@ -45,15 +50,33 @@ class WatchServicer:
             stream.ready.set()
 
     async def watch(self, requests: AsyncIterator[bytes], context: Any) -> None:
-        """Serve a stream until the client closes it or the store stops."""
+        """Serve a stream until the client closes it or the store stops.
+
+        Raises:
+            NoLeader: the client requires a leader, and this member has lost it.
+        """
         stream = WatchStream(
             self._hub, lambda: self._replica.state_machine.keyspace, self._headers.message, self._headers.as_field
         )
+        leaderless = asyncio.Event()
+
+        def lose_leader() -> None:
+            leaderless.set()
+            stream.ready.set()
+
+        with self._leader.guard(context, lose_leader):
+            await self._serve(stream, requests, context, leaderless)
+
+    async def _serve(
+        self, stream: WatchStream, requests: AsyncIterator[bytes], context: Any, leaderless: asyncio.Event
+    ) -> None:
         self._streams.add(stream)
         reading = asyncio.create_task(self._read(requests, stream))
         notifying = asyncio.create_task(self._notify(stream))
         try:
             while not self._closing.is_set():
+                if leaderless.is_set():
+                    raise NoLeader
                 if answers := stream.take():
                     await context.write_all(answers)
                     continue

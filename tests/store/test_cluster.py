@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import signal
+import subprocess
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -64,6 +66,27 @@ async def test_the_cluster_continues_without_its_leader(cluster: TestCluster) ->
     cluster.start(lost)
     await cluster.leader()
     assert await cluster.client(lost).get(b"after") == b"1"
+
+
+@pytest.mark.parametrize("role", ["leader", "follower"])
+async def test_a_watch_that_requires_a_leader_ends_on_a_member_without_peers(cluster: TestCluster, role: str) -> None:
+    leader = await cluster.leader()
+    alone = leader if role == "leader" else next(name for name in "abc" if name != leader)
+    # etcdctl always requires a leader.
+    command = cluster.etcdctl_command("watch", "k", "--rev", "1", endpoints=cluster.members[alone].target)
+    await cluster.client(alone).put(b"k", b"1")
+    watcher = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    try:
+        async with asyncio.timeout(30):
+            assert await watcher.stdout.readline() == b"PUT\n"
+            for name in set("abc") - {alone}:
+                cluster.members[name].kill()
+            assert b"etcdserver: no leader" in await watcher.stderr.read()
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            watcher.kill()
+        await watcher.wait()
+    assert (await (await cluster.client(alone).watch(b"k", start_revision=1)).events(1))[0].kv.value == b"1"
 
 
 async def test_all_killed_at_once_lose_nothing(cluster: TestCluster) -> None:

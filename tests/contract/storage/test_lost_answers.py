@@ -178,3 +178,21 @@ async def test_a_learner_is_left_for_another_member(store: str, prefix: str) -> 
     created = await storage.create(f"{prefix}a", b"1")
     assert await storage.revision() >= created
     await channel.close()
+
+
+async def test_a_watch_leaves_a_member_that_fails_writes(store: str) -> None:
+    channels = open_channels([store, store], authority=None, certificate=None, key=None)
+    first = LossyChannel(channels[0])
+    storage = EtcdStorage([first, channels[1]])
+    try:
+        batches = storage.watch("/leaves/", revision=await storage.create("/leaves/a", b"1") - 1)
+        await anext(batches)
+        first.losing = 1
+        await storage.create("/leaves/b", b"1")
+        with pytest.raises(errors.StorageUnavailable, match="left a member"):
+            async with asyncio.timeout(10):
+                async for _ in batches:
+                    pass
+    finally:
+        for channel in channels:
+            await channel.close()
