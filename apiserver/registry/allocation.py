@@ -26,6 +26,14 @@ def allocation_key(range_name: str, value: str) -> str:
     return f"{PREFIX}{range_name}/{value}"
 
 
+def _static_band(count: int, *, share: int, size_max: int) -> int:
+    """Return the number of values at the start of a range that are allocated last, by Kubernetes' formula.
+
+    Manifests with fixed values, such as the node port 30080, rely on finding them free.
+    """
+    return min(max(16, count // share), size_max) if count > 16 else 0
+
+
 class Allocator:
     """Proposes free cluster IPs and node ports."""
 
@@ -75,11 +83,12 @@ class Allocator:
 
     def _free(self, request: AllocationRequest, taken: set[str]) -> str:
         if request.range == NODE_PORTS:
-            return self._pick([str(port) for port in self._ports if str(port) not in taken], "node port")
-        # The first addresses are left for Services with a fixed cluster IP, such as the apiserver and DNS.
+            free_ports = [port for port in self._ports if str(port) not in taken]
+            first = self._ports.start + _static_band(len(self._ports), share=32, size_max=128)
+            return self._pick([str(port) for port in [p for p in free_ports if p >= first] or free_ports], "node port")
         network = self._networks[request.family]
         count = network.num_addresses
-        low = min(16, count // 16)
+        low = _static_band(count, share=16, size_max=256)
         for _ in range(64):
             candidate = str(network[self._source.randrange(max(1, low), count - 1)])
             if candidate not in taken:
