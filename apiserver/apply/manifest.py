@@ -36,7 +36,7 @@ def _drop_unset(value: Json, schema: Schema) -> None:
     elif schema.has_members(value):
         for name, inner in list(value.items()):
             found = codec.field_named(schema.message, name) if schema.message is not None else None
-            if found is not None and not inner and codec.semantics(found[1]).always and not found[1].has_presence:
+            if found is not None and not inner and codec.semantics(found[1]).always:
                 del value[name]
             else:
                 _drop_unset(inner, schema.member(name) or ATOMIC)

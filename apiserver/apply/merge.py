@@ -34,13 +34,18 @@ def merged(stored: Json, applied: Json, schema: Schema, *, declarative: bool = F
     if applied is None and not declarative and schema.form not in (Form.ATOMIC, Form.UNTYPED):
         # The parts that are left belong to other managers.
         return stored or None
-    if schema.has_members(applied) and isinstance(stored, dict):
+    if schema.has_members(applied):
+        stored = stored if isinstance(stored, dict) else {}
         result = dict(stored)
         for name in alternatives.displaced(stored, applied, schema):
             del result[name]
         for name, value in applied.items():
             member = schema.member(name)
-            if member is not None:
+            if value is None and schema.null_removes:
+                # A create stores it as "", and the same manifest must change nothing.
+                if result.get(name):
+                    del result[name]
+            elif member is not None:
                 result[name] = merged(stored.get(name), value, member, declarative=declarative)
         return result
     if schema.has_elements(applied):

@@ -59,6 +59,7 @@ class Schema:
         message: the message of a STRUCT.
         item: the schema of the values of a MAP, or of the elements of a KEYED list.
         keys: JSON names of the key fields of a KEYED list.
+        null_removes: a null in the MAP is not a value, and removes the entry.
         is_object: the STRUCT is a whole object.
         hidden: fields of the STRUCT that have no owner.
     """
@@ -67,6 +68,7 @@ class Schema:
     message: Descriptor | None = None
     item: Schema | None = None
     keys: tuple[str, ...] = ()
+    null_removes: bool = False
     is_object: bool = False
     hidden: frozenset[str] = frozenset()
 
@@ -110,7 +112,7 @@ def of_field(field: FieldDescriptor) -> Schema:
     if semantics.atomic:
         return ATOMIC
     if codec.is_map(field):
-        return Schema(Form.MAP, item=_single(codec.value_of_map(field)))
+        return Schema(Form.MAP, item=_single(codec.value_of_map(field)), null_removes=_is_built_in(field))
     if not field.is_repeated:
         return _single(field)
     if semantics.list_map_key:
@@ -118,13 +120,16 @@ def of_field(field: FieldDescriptor) -> Schema:
     return Schema(Form.SET, item=ATOMIC) if semantics.list_set else ATOMIC
 
 
+def _is_built_in(field: FieldDescriptor) -> bool:
+    return not field.full_name.startswith("steersman.custom.")
+
+
 def _single(field: FieldDescriptor) -> Schema:
     message = field.message_type
     if message is None or message.full_name in _SCALARS:
         return ATOMIC
     if message.full_name == _RAW:
-        is_built_in = not field.full_name.startswith("steersman.custom.")
-        return ATOMIC if is_built_in else UNTYPED
+        return ATOMIC if _is_built_in(field) else UNTYPED
     is_whole = message.GetOptions().Extensions[cast(Any, annotations_pb2.message)].whole
     return ATOMIC if is_whole and not codec.semantics(field).granular else Schema(Form.STRUCT, message)
 

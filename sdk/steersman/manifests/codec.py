@@ -507,7 +507,7 @@ def _encode_into(message: Message, data: dict[str, Any]) -> None:
         if field.is_repeated:
             data[field.json_name] = {} if is_map(field) else []
         else:
-            data[field.json_name] = getattr(message, field.name)
+            data[field.json_name] = {} if field.message_type is not None else getattr(message, field.name)
     for field, value in message.ListFields():
         if is_map(field):
             if exact_values.is_hidden(field):

@@ -129,6 +129,15 @@ async def test_another_applier_keeps_its_fields_and_conflicts(api):
     assert (await apply(api.deployments, web(replicas=3), force=True)).spec.replicas == 3
 
 
+async def test_null_removes_an_entry_of_a_map_and_is_empty_in_a_new_object(api):
+    manifest = {"metadata": {"name": "c", "labels": {"old": None}}, "data": {"unset": None}}
+    made = await apply(api.configmaps, manifest)
+    assert dict(made.data) == {"unset": ""} and await apply(api.configmaps, manifest) == made
+    await api.configmaps.patch("c", {"metadata": {"labels": {"old": "yes"}}})
+    applied = await apply(api.configmaps, manifest)
+    assert not applied.metadata.labels and await apply(api.configmaps, manifest) == applied
+
+
 async def test_equal_quantities_do_not_conflict(api):
     await api.deployments.apply(web({"resources": {"limits": {"cpu": "500m"}}}), field_manager="operator")
     applied = await apply(api.deployments, web({"resources": {"limits": {"cpu": 0.5}}}))
