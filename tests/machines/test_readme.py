@@ -16,7 +16,9 @@ def test_dev_up_starts_a_lab_that_outlives_the_login_and_keeps_docker():
         with mirror.served(packages, lab.world.lab):
             manual.add_docker_and_ufw(lab, "control")
             manual.copy_source(lab, "control")
-            said = lab.shell("control", f"cd {manual.SOURCE}; ./dev up --offline")
+            # As the manual says of slow machines.
+            flags = "--patient" if "emulated" in lab.lab("status") else ""
+            said = lab.shell("control", f"cd {manual.SOURCE}; ./dev up --offline {flags}")
         assert "Hello from web-" in said
         lab.shell("control", "systemctl is-active docker")
         assert lab.shell("control", "systemctl is-enabled docker-registry", code=1).strip() == "disabled"
