@@ -50,8 +50,15 @@ def field_validation() -> str:
 
 
 def save_config_option(command: F) -> F:
-    """`--save-config`, without effect: `apply` needs no copy of the manifest in the object."""
-    return click.option("--save-config", is_flag=True, expose_value=False, hidden=True)(command)
+    """`--save-config`, which `saves_config` returns."""
+    return shared_option(
+        "--save-config", is_flag=True, help="Record the fields as applied, so that a later apply can remove them."
+    )(command)
+
+
+def saves_config() -> bool:
+    """Return whether the running command records its writes as declarative."""
+    return shared_value("save_config", False)
 
 
 def to_click_flags(params: Sequence[click.Parameter], words: Sequence[str]) -> list[str]:

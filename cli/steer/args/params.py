@@ -13,7 +13,7 @@ from steer.args.kubectl_flags import shared_option, to_click_flags
 from steer.args.output_flags import result_option as result_option
 from steer.errors import CommandError
 
-# The field manager of `apply`. Other commands have their own, such as "steer-scale".
+# The default field manager.
 MANAGER = "steer"
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -81,21 +81,15 @@ def dry_run_option(command: F) -> F:
 
 
 def manager_option(command: F) -> F:
-    """`--field-manager`."""
+    """`--field-manager`: the same for all commands, so that no apply conflicts with `scale` or `edit`."""
     return click.option(
         "--field-manager",
         "manager",
-        callback=lambda ctx, _param, name: name or default_manager(ctx),
+        default=MANAGER,
+        show_default=True,
         metavar="NAME",
-        help="Name of the manager used to track field ownership (default: steer for apply, else steer-COMMAND).",
+        help="Name of the manager used to track field ownership.",
     )(command)
-
-
-def default_manager(ctx: click.Context) -> str:
-    """Return the field manager of a command; subcommands have the manager of their group."""
-    while ctx.parent is not None and ctx.parent.parent is not None:
-        ctx = ctx.parent
-    return MANAGER if ctx.info_name in ("apply", "diff") else f"{MANAGER}-{ctx.info_name}"
 
 
 def everything_option(command: F) -> F:

@@ -8,7 +8,7 @@ import click
 from steersman.client import Api
 
 from steer.args import session
-from steer.args.kubectl_flags import save_config_option
+from steer.args.kubectl_flags import save_config_option, saves_config
 from steer.args.params import Command, dry_run_option, manager_option, result_option
 from steer.args.resources import ResourceArgs, Target, resolve, resource_options
 from steer.errors import USAGE, CommandError
@@ -82,7 +82,9 @@ def command(
                 made = await autoscaler(api, target)
                 if dry_run != "client":
                     client = api.resource(type(made))
-                    made = await client.create(made, field_manager=manager, dry_run=dry_run == "server")
+                    made = await client.create(
+                        made, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+                    )
                 results.show(made, "autoscaled")
         results.close()
         return failures.code

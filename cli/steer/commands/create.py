@@ -10,7 +10,7 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.key_value_files import entries, read
-from steer.args.kubectl_flags import save_config_option, validate_option
+from steer.args.kubectl_flags import save_config_option, saves_config, validate_option
 from steer.args.params import DURATION, Command, Group, dry_run_option, explicit_value, manager_option, result_option
 from steer.args.resources import read_manifests
 from steer.errors import USAGE, CommandError
@@ -73,7 +73,7 @@ def command(
                 made = portable_object(target.manifest)
                 if dry_run != "client":
                     made = await api.resource(target.kind).create(
-                        made, field_manager=manager, dry_run=dry_run == "server"
+                        made, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
                     )
                 results.show(made, "created")
         results.close()

@@ -11,7 +11,7 @@ from steersman.client import Api
 from steersman.retry import Backoff
 
 from steer.args import session
-from steer.args.params import DURATION, Command, dry_run_option
+from steer.args.params import DURATION, MANAGER, Command, dry_run_option
 from steer.args.resources import Target
 from steer.errors import FAILED, CommandError, print_error
 from steer.ops.cordon import nodes, set_unschedulable
@@ -98,9 +98,7 @@ def command(
         return failures.code
 
     async def drain(api: Api, target: Target, results: Results) -> None:
-        await set_unschedulable(
-            api, target, unschedulable=True, manager="steer-drain", dry_run=dry_run, results=results
-        )
+        await set_unschedulable(api, target, unschedulable=True, manager=MANAGER, dry_run=dry_run, results=results)
         pods = await api.pods.list(label_selector=pod_selector, field_selector=f"spec.nodeName={target.name}")
         sets = {(each.metadata.namespace, each.metadata.name) for each in await api.daemonsets.list()}
         decided = plan(pods, sets, rules)

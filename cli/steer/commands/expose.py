@@ -8,7 +8,7 @@ import click
 from steersman.client import Api
 
 from steer.args import session
-from steer.args.kubectl_flags import save_config_option
+from steer.args.kubectl_flags import save_config_option, saves_config
 from steer.args.params import Command, dry_run_option, manager_option, result_option
 from steer.args.resources import ResourceArgs, Target, resolve
 from steer.errors import USAGE, CommandError
@@ -104,7 +104,9 @@ def command(
                 made = message(with_overrides(service_of(target, await target.fetch(api)), overrides))
                 made.metadata.namespace = target.namespace
                 if dry_run != "client":
-                    made = await api.services.create(made, field_manager=manager, dry_run=dry_run == "server")
+                    made = await api.services.create(
+                        made, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+                    )
                 results.show(made, "exposed")
         results.close()
         return failures.code

@@ -9,7 +9,7 @@ from steersman.client import Api
 
 from steer.args import session
 from steer.args.cascade import POLICIES, cascade_option
-from steer.args.kubectl_flags import save_config_option, validate_option
+from steer.args.kubectl_flags import save_config_option, saves_config, validate_option
 from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
@@ -82,12 +82,14 @@ def command(
             await target.fetch(api)
             return target.manifest
         if not force:
-            return await client.update(target.manifest, field_manager=manager, dry_run=dry_run == "server")
+            return await client.update(
+                target.manifest, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+            )
         if dry_run == "server":
             raise CommandError("--dry-run=server cannot be combined with --force", USAGE)
         await delete_for_recreation(
             api, target, grace_period_s=grace_period, propagation_policy=POLICIES[cascade], timeout_s=timeout
         )
-        return await client.create(portable_object(target.manifest), field_manager=manager)
+        return await client.create(portable_object(target.manifest), field_manager=manager, declarative=saves_config())
 
     raise SystemExit(session.run(ctx, namespace, work))

@@ -9,7 +9,7 @@ import click
 from steersman.client import Api
 
 from steer.args import session
-from steer.args.kubectl_flags import save_config_option
+from steer.args.kubectl_flags import save_config_option, saves_config
 from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.errors import USAGE, CommandError
 from steer.generators import message, networking, pairs, workloads
@@ -149,7 +149,9 @@ def command(
     async def work(api: Api) -> int:
         stored = []
         for obj in made:
-            one = await api.resource(type(obj)).create(obj, field_manager=manager, dry_run=dry_run == "server")
+            one = await api.resource(type(obj)).create(
+                obj, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+            )
             stored.append(one)
             if not silent:
                 results.show(one, "created")

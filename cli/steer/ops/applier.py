@@ -134,7 +134,8 @@ class Applier:
         given = target.manifest.metadata
         data = dict(older_versions.converted(target.data)) if target.data else codec.encode_object(target.manifest)
         metadata = {**data["metadata"], "namespace": target.namespace}
-        metadata["annotations"] = {key: text for key, text in given.annotations.items() if key != LAST_APPLIED}
+        metadata["annotations"] = {**given.annotations, **(metadata.get("annotations") or {})}
+        metadata["annotations"].pop(LAST_APPLIED, None)
         data["metadata"] = {name: value for name, value in metadata.items() if value or name == "labels"}
         if self.subresource == "scale":
             return {"metadata": data["metadata"], "spec": {"replicas": (data.get("spec") or {}).get("replicas")}}

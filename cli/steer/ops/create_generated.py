@@ -10,7 +10,7 @@ import click
 from steersman import kinds
 
 from steer.args import session
-from steer.args.kubectl_flags import save_config_option, validate_option
+from steer.args.kubectl_flags import save_config_option, saves_config, validate_option
 from steer.args.params import Command, dry_run_option, explicit_value, manager_option, result_option
 from steer.errors import USAGE, CommandError
 from steer.generators import Data, message
@@ -54,7 +54,9 @@ def create_object(ctx: click.Context, data: Data, *, verb: str = "created") -> A
         return obj
 
     async def work(api: Any) -> Any:
-        return await api.resource(type(obj)).create(obj, field_manager=manager, dry_run=dry_run == "server")
+        return await api.resource(type(obj)).create(
+            obj, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+        )
 
     made = session.run(ctx, namespace, work)
     results.show(made, verb)

@@ -48,6 +48,13 @@ async def test_updates_of_others_can_be_conflicts(api, steer, flag):
     assert await verb(steer, web(replicas=1)) == "configured"
 
 
+@pytest.mark.parametrize(("flags", "left"), [([], "A"), (["--save-config"], "")])
+async def test_apply_removes_the_fields_of_a_create_that_saved_its_config(api, steer, flags, left):
+    await steer.ok("create", "-f", "-", *flags, stdin=json.dumps(web(env("A"))))
+    await verb(steer, web())
+    assert variables(await api.deployments.get("web")) == left
+
+
 async def test_fields_that_a_rollback_brought_back_leave_again(running, steer):
     async def has_revisions(count):
         return len(await running.replicasets.list(namespace="default")) == count

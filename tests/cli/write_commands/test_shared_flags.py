@@ -17,13 +17,13 @@ MISSPELT = """\
 BINDING = "{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: a}, roleRef: %s}"
 
 
-async def test_each_command_writes_with_its_own_manager(api, steer):
+async def test_all_commands_write_with_one_manager_unless_another_is_named(api, steer):
     await steer.ok("create", "deployment", "web", "--image", "a")
     await steer.ok("set", "image", "deploy/web", "*=b")
     await steer.ok("scale", "deploy/web", "--replicas", "2")
     await steer.ok("label", "deploy/web", "a=b", "--field-manager", "mine")
     managers = {entry.manager for entry in (await api.deployments.get("web")).metadata.managed_fields}
-    assert managers == {"steer-create", "steer-set", "steer-scale", "mine"}
+    assert managers == {"steer", "mine"}
 
 
 async def test_without_validation_unknown_fields_are_dropped_and_the_order_stays(steer):
