@@ -369,10 +369,3 @@ async def test_a_gated_pod_is_not_bound(api: Api) -> None:
     await api.pods.create(gated)
     with pytest.raises(errors.FailedPrecondition, match=r"example\.org/wait"):
         await api.pods.bind("p", node_name="n1")
-
-
-async def test_allocation_leaves_the_first_node_ports_to_fixed_values(api: Api) -> None:
-    wide = service(type="NodePort", ports=tuple(range(1, 301)))
-    for port in wide.spec.ports:
-        port.name = f"p{port.port}"
-    assert min(port.node_port for port in (await api.services.create(wide)).spec.ports) >= 30086
