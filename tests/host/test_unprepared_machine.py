@@ -20,13 +20,14 @@ visit() {{ sh {application.DIRECTORY}/visit.sh "$1" apples vm1; }}
 """
 
 
-def test_an_application_runs_and_has_its_data_after_a_reboot_beside_a_firewall(tmp_path):
+@pytest.mark.parametrize("mode", ["auto", pytest.param("ipvs", marks=pytest.mark.long)])
+def test_an_application_runs_and_has_its_data_after_a_reboot_beside_a_firewall(tmp_path, mode):
     machine = DebianMachine(tmp_path / "machine")
     application.write_database_image(tmp_path / "database.tar")
     first = machine.run(
         f"""{PRELUDE}
         if grep -E 'br_netfilter|bridge|ip_vs|vxlan|veth|dummy' /proc/modules; then exit 1; fi
-        steer init
+        steer init --proxy-mode {mode}
         {application.IMPORT} {tmp_path}/database.tar
         steer apply -f {application.DIRECTORY}/application.yaml
         visit write
@@ -43,6 +44,7 @@ def test_an_application_runs_and_has_its_data_after_a_reboot_beside_a_firewall(t
         iptables -A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT
         iptables -P INPUT DROP
         visit read
+        [ {mode} != ipvs ] || ipvsadm --list --numeric | grep :2379
         steer doctor
 
         echo 'install br_netfilter /bin/false' >/etc/modprobe.d/fault.conf
