@@ -145,7 +145,8 @@ async def test_a_frozen_member_is_left(tmp_path: Path) -> None:
         frozen.start()
         await storage.create("/a", b"1")
         healthy.start()
-        watch = storage.watch("/", revision=0)
+        # With a storage of its own, so that no failed call moves it.
+        watch = EtcdStorage(channels).watch("/", revision=0)
         assert (await anext(watch)).events[0].key == "/a"
         frozen.signal(signal.SIGSTOP)
         assert await storage.get("/a") is None, "the other store has no such key"
