@@ -182,7 +182,8 @@ class ContainerStarter:
             self._tools.metrics.restarts.inc()
         self.problems.pop(action.name, None)
         try:
-            await self._remove_unstarted(action.name)
+            if not await self._remove_unstarted(action.name):
+                return
             await executor.start_container(
                 pod, container, action.attempt, sandbox, target_id=self._target_of(pod, action.name)
             )
@@ -199,12 +200,21 @@ class ContainerStarter:
         else:
             self._retries.pop(action.name, None)
 
-    async def _remove_unstarted(self, name: str) -> None:
-        """Remove a container that was created but not started because the agent was killed."""
+    async def _remove_unstarted(self, name: str) -> bool:
+        """Remove a container that was created but not started because the agent was killed.
+
+        Returns:
+            False if the runtime has completed that start after all. It would remove a running container too.
+        """
         runtime = self._look()
         for record in runtime.attempts(name):
-            if record.life is ContainerPhase.CREATED:
-                await self._tools.executor.remove_container(self._identity, runtime, record.id)
+            if record.life is not ContainerPhase.CREATED:
+                continue
+            current = await self._tools.runtime.observe(self._identity.uid)
+            if any(each.id == record.id and each.life is not ContainerPhase.CREATED for each in current.containers):
+                return False
+            await self._tools.executor.remove_container(self._identity, runtime, record.id)
+        return True
 
     def _target_of(self, pod: Pod, name: str) -> str:
         """Return the id of an ephemeral container's running target; "" if there is none."""

@@ -86,8 +86,9 @@ class PodWorker:
         self._refresh = False
         self._publisher = mirror or StatusWriter(tools.api, tools.clock, tools.metrics)
         self._prober = Prober(tools.handlers, tools.recorder, tools.clock, self.wake)
-        self._launcher = ContainerStarter(identity, tools, lambda: self.runtime, self.wake)
-        self._stops = ContainerStopper(identity, tools, self.wake)
+        self._finished_actions = 0
+        self._launcher = ContainerStarter(identity, tools, lambda: self.runtime, self._action_finished)
+        self._stops = ContainerStopper(identity, tools, self._action_finished)
         self._waiting: set[str] = set()
         self._grant = ResourceGrant(resize_problem)
         self._resized: dict[str, ResourceRequirements] = {}
@@ -186,6 +187,11 @@ class PodWorker:
         self._has_only_exits = False
         self._wake.set()
 
+    def _action_finished(self) -> None:
+        """Accept the end of a start or stop, which outdates an observation that is under way."""
+        self._finished_actions += 1
+        self.wake()
+
     async def run(self) -> None:
         """Sync the pod until it was removed or the task is cancelled; containers keep running after a cancellation."""
         retry = Backoff(base_s=0.1, limit_s=10.0)
@@ -269,7 +275,10 @@ class PodWorker:
         return bool(ended - starts - self._launcher.starting)
 
     async def _observe(self, *, with_details: bool = False) -> PodRuntime:
-        """Return the runtime's state.
+        """Return the runtime's state, including the effects of all starts and stops that have finished.
+
+        An observation during which one finishes is repeated. The plan would otherwise find the action neither under way
+        nor done, and run it again: it would take a running container for one that was never started, and replace it.
 
         The runtime shows an exit, with its details, some 50 ms after its event. A container that starts again does so
         without this delay.
@@ -284,8 +293,10 @@ class PodWorker:
             return self.runtime.after(self._exits)
         pause_s = 0.002
         while True:
-            announced = set(self._exits)
+            announced, finished_actions = set(self._exits), self._finished_actions
             seen = await self._tools.runtime.observe(self.identity.uid)
+            if finished_actions != self._finished_actions:
+                continue
             running = {each.id for each in seen.alive}
             late = self._exits.keys() & announced & (running | {each.id for each in seen.sandboxes if each.ready})
             for each in announced - late:
