@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+import fcntl
+import os
+import signal
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
@@ -16,6 +20,11 @@ CHUNK_BYTES = 64 * 1024
 # The runtime splits lines at 16 KiB. Drop longer lines, which it did not write, instead of buffering them.
 LINE_BYTES_MAX = 1024 * 1024
 POLL_S = 0.1
+# Time for the runtime to close a log after a rotation or the end of the container, and the interval of checks.
+CLOSE_S, CLOSE_POLL_S = 2.0, 0.005
+
+LaterLogs = Callable[[os.stat_result, int], Iterator[bytes]]
+"""Returns the content of the files of a log that follow an open one, except one inode."""
 
 
 @dataclass(frozen=True)
@@ -177,44 +186,102 @@ def _open(path: Path, query: LogQuery) -> BinaryIO:
 
 
 async def read(
-    path: Path, query: LogQuery, alive: Callable[[], bool], files: ContainerFileThreads
+    path: Path,
+    query: LogQuery,
+    alive: Callable[[], bool],
+    files: ContainerFileThreads,
+    later: LaterLogs = lambda _file, _inode: iter(()),
 ) -> AsyncIterator[bytes]:
-    """Yield the output for a query. `alive` returns whether a followed log may still grow.
+    """Yield the output for a query.
 
-    If the log is rotated while it is followed, the old file is read to its end, then the new one from its start.
+    Args:
+        path: the current file of the log.
+        query: the options.
+        alive: returns whether a followed log may still grow.
+        files: threads for reading.
+        later: finds the files that were rotated away while the reader of a followed log was busy with an older one.
 
     Raises:
         FileNotFoundError: the log does not exist.
         OSError: the log is not a regular file, or cannot be read (in time).
     """
     shaper = _Shaper(query)
-    file = await files.run(_open, path, query)
     rest = b""
+    async with aclosing(_blocks(path, query, alive, files, later)) as blocks:
+        async for block in blocks:
+            *lines, rest = (rest + block).split(b"\n")
+            rest = rest if len(rest) <= LINE_BYTES_MAX else b""
+            if shaped := shaper.shape(lines):
+                yield shaped
+            if shaper.full:
+                return
+
+
+async def _blocks(
+    path: Path, query: LogQuery, alive: Callable[[], bool], files: ContainerFileThreads, later: LaterLogs
+) -> AsyncGenerator[bytes, None]:
+    """Yield the content of the current file; with `follow`, also its growth and the files after it."""
+    file: BinaryIO | None = await files.run(_open, path, query)
     try:
-        while True:
-            ended = not alive()
-            block = await files.run(file.read, CHUNK_BYTES)
-            if block:
-                *lines, rest = (rest + block).split(b"\n")
-                rest = rest if len(rest) <= LINE_BYTES_MAX else b""
-                shaped = shaper.shape(lines)
-                if shaped:
-                    yield shaped
-                if shaper.full:
-                    return
-                continue
-            if not query.follow:
+        while file is not None:
+            has_ended = not alive()
+            if block := await files.run(file.read, CHUNK_BYTES):
+                yield block
+            elif not query.follow:
                 return
-            fresh = _replacement(path, file)
-            if fresh is not None:
-                file.close()
-                file, rest = fresh, b""
-                continue
-            if ended:
-                return
-            await asyncio.sleep(POLL_S)
+            elif has_ended or _is_replaced(path, file):
+                await wait_until_written(file)
+                while block := await files.run(file.read, CHUNK_BYTES):
+                    yield block
+                finished = file
+                with finished:
+                    file, missed = await files.run(_successors, path, finished, later)
+                while block := await files.run(next, missed, b""):
+                    for at in range(0, len(block), CHUNK_BYTES):
+                        yield block[at : at + CHUNK_BYTES]
+            else:
+                await asyncio.sleep(POLL_S)
     finally:
-        file.close()
+        if file is not None:
+            file.close()
+
+
+def _is_replaced(path: Path, file: BinaryIO) -> bool:
+    """Return whether another file has the path."""
+    try:
+        return not os.path.samestat(path.stat(), os.fstat(file.fileno()))
+    except FileNotFoundError:
+        return False
+
+
+def _successors(path: Path, file: BinaryIO, later: LaterLogs) -> tuple[BinaryIO | None, Iterator[bytes]]:
+    """Return the file that has replaced another, if any, and the content of the files between the two."""
+    current = None
+    if _is_replaced(path, file):
+        with suppress(FileNotFoundError):
+            current = open_regular(path)
+    return current, later(os.fstat(file.fileno()), os.fstat((current or file).fileno()).st_ino)
+
+
+async def wait_until_written(file: BinaryIO) -> None:
+    """Wait until the runtime has closed a log, at most `CLOSE_S` seconds. Its logger runs behind its answers."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(CLOSE_S):
+            while _has_writer(file):  # noqa: ASYNC110 - another process closes it, without an event
+                await asyncio.sleep(CLOSE_POLL_S)
+
+
+def _has_writer(file: BinaryIO) -> bool:
+    """Return whether a process has a file open for writing, in which case the kernel refuses a read lease."""
+    try:
+        # A writer that comes during the lease causes a signal. The default, SIGIO, would end this process.
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+    except OSError as error:
+        # Other errors mean that the file system has no leases.
+        return isinstance(error, BlockingIOError)
+    return False
 
 
 async def entries(path: Path, files: ContainerFileThreads) -> AsyncIterator[LogEntry]:
@@ -234,16 +301,3 @@ async def entries(path: Path, files: ContainerFileThreads) -> AsyncIterator[LogE
                     yield entry
     finally:
         file.close()
-
-
-def _replacement(path: Path, file: BinaryIO) -> BinaryIO | None:
-    """Open the file at the path if it was replaced."""
-    import os
-
-    try:
-        now, before = path.stat(), os.fstat(file.fileno())
-    except FileNotFoundError:
-        return None
-    if (now.st_ino, now.st_dev) == (before.st_ino, before.st_dev):
-        return None
-    return open_regular(path)

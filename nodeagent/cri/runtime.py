@@ -14,6 +14,7 @@ import cri
 
 from nodeagent.cri import tasks
 from nodeagent.cri.channel import RuntimeChannel
+from nodeagent.cri.last_output import LastOutput
 from nodeagent.cri.termination import TerminationMessages
 from nodeagent.errors import RuntimeFailedError
 from nodeagent.pod import resize
@@ -113,6 +114,7 @@ class RuntimeService:
     def __init__(self, channel: RuntimeChannel, messages: TerminationMessages) -> None:
         self._channel = channel
         self._messages = messages
+        self.last_output = LastOutput(channel)
         self._dead: OrderedDict[str, ContainerRecord] = OrderedDict()
         self._addresses: OrderedDict[str, tuple[tuple[str, ...], bool]] = OrderedDict()
 
@@ -137,12 +139,14 @@ class RuntimeService:
 
     async def list_pods(self) -> dict[str, ListedPods]:
         """Return the runtime's pods by uid."""
+        held = self.last_output.held()
         sandboxes = await self._channel.call(
             "RuntimeService/ListPodSandbox", cri.ListPodSandboxRequest(), cri.ListPodSandboxResponse
         )
         containers = await self._channel.call(
             "RuntimeService/ListContainers", cri.ListContainersRequest(), cri.ListContainersResponse
         )
+        self.last_output.release(held - {each.id for each in containers.containers})
         pods: dict[str, PodIdentity] = {}
         marks: dict[str, set[tuple[str, int]]] = {}
         running: dict[str, int] = {}
@@ -214,7 +218,7 @@ class RuntimeService:
         return None
 
     async def observe(self, uid: str) -> PodRuntime:
-        """Return the sandboxes and containers of one pod in detail."""
+        """Return the sandboxes and containers of one pod in detail. The logs of exited containers are complete."""
         selector = {cri_labels.POD_UID: uid}
         sandboxes, containers = await asyncio.gather(
             self._channel.call(
@@ -272,6 +276,11 @@ class RuntimeService:
             raise
         status = answer.status
         life = _LIVES[status.state]
+        if life is ContainerPhase.EXITED:
+            await self.last_output.complete(status.id, status.log_path)
+        elif life is ContainerPhase.RUNNING:
+            # An earlier agent process may have started it.
+            await self.last_output.hold(status.id)
         notes = status.annotations
         resources = notes.get(cri_labels.CONTAINER_RESOURCES)
         record = ContainerRecord(
@@ -362,6 +371,7 @@ class RuntimeService:
 
     async def start_container(self, container_id: str) -> None:
         """Start a created container."""
+        await self.last_output.hold(container_id)
         await self._channel.call(
             "RuntimeService/StartContainer",
             cri.StartContainerRequest(container_id=container_id),

@@ -112,6 +112,33 @@ class LogFiles:
                 # The log is still empty.
                 yield b"".join(first_parts)
 
+    def following(self, path: Path, finished: os.stat_result, except_inode: int) -> Iterator[bytes]:
+        """Return the content of the files of one log that follow a file, the oldest first.
+
+        The files are chosen at once, and opened when their turn comes. Lines that a rotation has split stay split.
+
+        Args:
+            path: the current file of the log, which need not exist.
+            finished: status of the file, which the caller has open.
+            except_inode: a file to leave out.
+        """
+        every = [
+            each for each in self.files(path.parent.parent.name, path.parent.name) if each.name.startswith(path.name)
+        ]
+        # Compression replaces the inode and keeps the time. Times alone do not give the order, because the runtime
+        # finishes a rotated file while it writes the next one.
+        same = [at for at, each in enumerate(every) if each.inode == finished.st_ino]
+        same = same or [at for at, each in enumerate(every) if each.written_ns == finished.st_mtime_ns]
+        after = every[same[-1] + 1 :] if same else [each for each in every if each.written_ns > finished.st_mtime_ns]
+        later = [each for each in after if each.inode != except_inode]
+
+        def content() -> Iterator[bytes]:
+            for opened in filter(None, map(self._open, later)):
+                with opened:
+                    yield from opened.blocks()
+
+        return content()
+
     def read(self, file: LogFile, offset: int, size: int) -> bytes:
         """Return whole lines of a log, see `StoredLog.read_lines`; none if it was deleted.
 

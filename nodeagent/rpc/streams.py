@@ -8,6 +8,7 @@ import json
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import grpc
@@ -33,6 +34,7 @@ from nodeagent.cri.exec import ExecExit, ExecOutput, ExecSession
 from nodeagent.cri.lossless_reader import open_connection
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError
+from nodeagent.log_archive.log_files import LogFiles
 from nodeagent.network import namespace
 from nodeagent.paths import NodePaths
 from nodeagent.pod import plan
@@ -169,9 +171,9 @@ class Streams:
         )
         identity = worker.identity
         path = self._folders.log(identity.namespace, identity.name, identity.uid, record.name, record.attempt)
-
+        later = partial(LogFiles(self._folders.all_logs, self._folders.log_archive).following, path)
         try:
-            async for data in logs.read(path, query, lambda: _is_alive(worker, record), self._files):
+            async for data in logs.read(path, query, lambda: _is_alive(worker, record), self._files, later):
                 yield PodLogsResponse(data=data)
         except FileNotFoundError as error:
             raise PodNotFoundError(f"container {record.name} has no log") from error
@@ -304,7 +306,8 @@ class Streams:
 
 
 def _is_alive(worker: PodWorker, record: ContainerRecord) -> bool:
-    return any(each.id == record.id and each.alive for each in worker.runtime.containers)
+    """Return whether the log of a container may still grow, as it does shortly after the event of its exit."""
+    return any(each.id == record.id and (each.alive or not each.has_details) for each in worker.runtime.containers)
 
 
 def _attached(piece: ExecOutput) -> PodAttachResponse:

@@ -259,6 +259,8 @@ class PodManager:
             try:
                 async for event in events.subscribe(self._channel):
                     backoff.reset()
+                    if isinstance(event, events.TaskExited):
+                        self._tools.runtime.last_output.exited(event.container_id)
                     uid = self._owners.get(event.container_id)
                     if uid is None:
                         uid = await self._tools.runtime.pod_of_container(event.container_id)
