@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from store.membership import Members
 from store.raft.log.fsync import DataCorrupt
 from store.raft.log.journal import NO_OPERATION, SNAPSHOT_PLACEHOLDER, DurableJournal
 from store.raft.log.snapshot import SnapshotFile
-from store.raft.log.wal import Entry, WriteAheadLog
+from store.raft.log.wal import Entry, FrameRefused, WriteAheadLog
 from store.state_machine import StateMachine
 
 
@@ -100,7 +101,9 @@ class DataDir:
             journal.clear()
             for entry in entries:
                 journal.add(*entry)
-            journal.sync()
+            # On a full disk, the member writes them when there is space.
+            with suppress(FrameRefused):
+                journal.sync()
         return Recovery(
             recovered.identity, state_machine, journal, wal, snapshot, head.index if head else 0, recovered.cut_bytes
         )

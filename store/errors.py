@@ -51,6 +51,14 @@ class NoSpace(StoreError):
     """The space quota is exhausted."""
 
 
+class DiskFull(StoreError):
+    """Full disks leave no quorum that can write. Nothing was changed."""
+
+
+class MemberDiskFull(StoreError):
+    """The disk of this member is full, and other members can serve the request. Nothing was changed."""
+
+
 class LeaseNotFound(StoreError):
     """The lease does not exist."""
 

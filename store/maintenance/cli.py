@@ -122,6 +122,15 @@ def history(context: click.Context, key: str) -> None:
             raise _refused(error, context.obj[0]) from error
 
 
+@store.command()
+@click.pass_context
+def alarms(context: click.Context) -> None:
+    """Show the alarms, such as full disks, with their remedies. Prints nothing if there are none."""
+    with _answering(context) as member:
+        for line in maintenance_client.alarms(member):
+            click.echo(line)
+
+
 def _line(event: Event) -> str:
     if event.type == Event.DELETE:
         return f"{event.kv.mod_revision}\tdeleted"

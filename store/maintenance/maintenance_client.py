@@ -24,6 +24,8 @@ from etcd.rpc_pb2 import (
     RangeResponse,
     SnapshotRequest,
     SnapshotResponse,
+    StatusRequest,
+    StatusResponse,
     WatchCreateRequest,
     WatchProgressRequest,
     WatchRequest,
@@ -32,10 +34,12 @@ from etcd.rpc_pb2 import (
 from google.protobuf.message import Message
 from steersman import atomic_file
 
+from store.maintenance.alarms import describe_alarms
 from store.raft.log.fsync import DataCorrupt
 
 _OPTIONS = [("grpc.max_receive_message_length", -1)]
 TIMEOUT_S = 10.0
+STATUS_TIMEOUT_S = 3.0
 
 
 def _serialize(message: Message) -> bytes:
@@ -123,6 +127,19 @@ def _open_ended(requests: list[WatchRequest]) -> Iterator[WatchRequest]:
 def members(member: grpc.Channel) -> list[Member]:
     """Return the members of the cluster. Raises grpc.RpcError."""
     return list(_cluster(member, "MemberList", MemberListRequest(linearizable=True), MemberListResponse).members)
+
+
+def alarms(member: grpc.Channel) -> list[str]:
+    """Return the alarms that a member knows, with cause and remedy. Needs no quorum. Raises grpc.RpcError."""
+    status = member.unary_unary(
+        "/etcdserverpb.Maintenance/Status",
+        request_serializer=_serialize,
+        response_deserializer=StatusResponse.FromString,
+    )(StatusRequest(), timeout=STATUS_TIMEOUT_S)
+    if not status.errors:
+        return []
+    known = _cluster(member, "MemberList", MemberListRequest(), MemberListResponse).members
+    return describe_alarms(status.errors, {each.ID: each.name for each in known})
 
 
 def add_member(member: grpc.Channel, peer_url: str, *, is_learner: bool) -> Member:

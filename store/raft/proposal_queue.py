@@ -143,15 +143,16 @@ class ProposalQueue:
                 break
             self.fail(number, RequestTimeout())
         if self._proposals and now - self._oldest > REQUEST_TIMEOUT_S:
-            self._fail_queued(RequestTimeout())
+            self.fail_queued(RequestTimeout())
 
     def fail_all(self, error: StoreError) -> None:
         """Fail every caller."""
         for number in list(self._pending):
             self.fail(number, error)
-        self._fail_queued(error)
+        self.fail_queued(error)
 
-    def _fail_queued(self, error: StoreError) -> None:
+    def fail_queued(self, error: StoreError) -> None:
+        """Fail the callers whose proposals are not in the log yet."""
         _, futures = self._take_queued()
         fail_futures(futures, error)
 

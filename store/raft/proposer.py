@@ -26,13 +26,20 @@ MEMBER_ATTRIBUTES = Proposal.MEMBER_ATTRIBUTES_FIELD_NUMBER
 
 @dataclass(frozen=True)
 class RaftStatus:
-    """Raft status of a member. `leader` is 0 if unknown; `index` is the last committed entry that this member knows."""
+    """Raft status of a member.
+
+    Attributes:
+        leader: 0 if unknown.
+        index: the last committed entry that this member knows.
+        full_disks: the members whose disks are full.
+    """
 
     member: int
     leader: int
     term: int
     index: int
     applied: int
+    full_disks: frozenset[int] = frozenset()
 
     @property
     def is_leader(self) -> bool:
@@ -65,6 +72,7 @@ class Proposer(Protocol):
 
         Raises:
             NotSupportedForLearner: this member is a learner.
+            DiskFull, MemberDiskFull: the cluster, or this member, has no space for it.
             TooManyRequests, RequestTimeout, LeaderChanged, Stopped: see the class.
         """
         ...
@@ -74,6 +82,7 @@ class Proposer(Protocol):
 
         Raises:
             NotSupportedForLearner: this member is a learner.
+            MemberDiskFull: this member cannot follow the log.
             RequestTimeout, LeaderChanged, Stopped: this could not be confirmed.
         """
         ...

@@ -184,6 +184,18 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         finally:
             self._may_append = True
 
+    def commit_alone(self, durable_index: int) -> bool:
+        """Commit and apply the durable entries without a new one, if this is the only voter; return whether it is.
+
+        No other member can be elected and replace them.
+        """
+        if not self.is_single_voter or len(self._members().voters()) > 1:
+            return False
+        self._SyncObj__raftCommitIndex = max(self._SyncObj__raftCommitIndex, durable_index)
+        self._SyncObj__applyLogEntries()
+        self._refresh_configuration()
+        return True
+
     def receive(self, sender: Node, message: dict[str, Any]) -> None:
         """Handle a message of another member. Raises LogConflict."""
         if message["type"] == "append_entries":
@@ -394,6 +406,10 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         matched = self._SyncObj__raftMatchIndex.get(node, 0)
         if matched:
             self._SyncObj__raftNextIndex[node] = matched + 1
+
+    def is_reachable(self, member: int) -> bool:
+        """Return whether `member` is connected, or is this member."""
+        return member == self.member or node_of(member) in self._SyncObj__connectedNodes
 
     def disconnected(self, member: int) -> None:
         """Record that `member` cannot be reached."""

@@ -2,6 +2,9 @@
 
 `_cycle` is the loop of a member: process received messages and new proposals, let PySyncObj tick, sync the journal,
 then send. Proposals that arrive during a sync share the next log entry and the next sync.
+
+A member whose disk is full refuses proposals and gives up leadership. It takes part in Raft as long as the reserve of
+its log lasts. After that it is blocked: silent like a member that is down, until the refused frame can be written.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ from store.errors import (
     BadTransferee,
     LeaderChanged,
     LearnerNotReady,
+    MemberDiskFull,
     NotLeader,
     NotSupportedForLearner,
     RequestTimeout,
@@ -32,8 +36,10 @@ from store.errors import (
 )
 from store.mvcc.version import field
 from store.raft import pysyncobj_node as raft
+from store.raft.full_disks import FullDisks
 from store.raft.log.journal import DurableJournal
 from store.raft.log.syncer import Syncer
+from store.raft.log.wal import FrameRefused
 from store.raft.proposal_queue import REQUEST_TIMEOUT_S, ProposalQueue
 from store.raft.proposer import Proposer, RaftStatus
 from store.raft.pysyncobj_node import PySyncObjNode, Timing, member_of, node_of
@@ -125,6 +131,12 @@ class RaftProposer(Proposer):
         self._was_woken_during_sync = False
         self._was_tick_skipped = False
         self._syncing = False
+        self._sync_began = 0.0
+        self._disks = FullDisks(self.node, transport, clock)
+        self._is_blocked = False
+        self._is_space_check_due = False
+        self._has_applied_all = False
+        self._handover: asyncio.Task[None] | None = None
         self._durable_index = 0
         self._when_durable: list[Callable[[], None]] = []
         self._stopped = False
@@ -138,13 +150,20 @@ class RaftProposer(Proposer):
     def status(self) -> RaftStatus:
         # With PreVote, a follower that is cut off starts no election, and PySyncObj never forgets the leader.
         leader = self.node.leader if self._transport.hears_leader else None
+        # A leader that waits for its disk does not learn of its successor.
+        if not self.node.is_single_voter and self._is_stalled_for(2 * self._timing.election_s):
+            leader = None
         return RaftStatus(
             self._member,
             member_of(leader) if leader is not None else 0,
             self.node.raftCurrentTerm,
             self.node.raftCommitIndex,
             self._replica.state_machine.applied,
+            self._disks.members(),
         )
+
+    def _is_stalled_for(self, seconds: float) -> bool:
+        return self._is_blocked or (self._syncing and self._clock() - self._sync_began > seconds)
 
     @property
     @override
@@ -161,6 +180,8 @@ class RaftProposer(Proposer):
         """Propose as `propose` does, but also from a learner: for requests of the member itself."""
         if self._stopped:
             raise Stopped
+        if (refusal := self._disks.refusal()) is not None:
+            raise refusal
         # A `Proposal` inside a `Batch`, encoded by hand because the request is serialized already.
         return self._queue.add(field(_PROPOSALS, field(kind, request)))
 
@@ -172,8 +193,10 @@ class RaftProposer(Proposer):
         if not node.is_voter:
             raise NotSupportedForLearner
         # A single voter applies every change before it acknowledges it.
-        if node.is_single_voter and node.has_committed_in_term:
+        if node.is_single_voter and (node.has_committed_in_term or self._has_applied_all):
             return
+        if self._is_blocked:
+            raise MemberDiskFull
         deadline = self._clock() + REQUEST_TIMEOUT_S
         while True:
             try:
@@ -189,7 +212,7 @@ class RaftProposer(Proposer):
 
     async def read_index(self) -> int:
         """Return the index up to which a follower must apply the log to serve a linearizable read. Raises NotLeader."""
-        if not self.node.has_committed_in_term:
+        if not self.node.has_committed_in_term or self._is_blocked:
             raise NotLeader
         # Taken before the round, whose messages carry it: the follower need not wait for a later one.
         index = int(self.node.raftCommitIndex)
@@ -292,11 +315,14 @@ class RaftProposer(Proposer):
             self._transferring = False
 
     async def _transfer_to_any(self) -> None:
-        """Transfer leadership to the voter with the longest log. Raises BadTransferee if there is no other voter."""
+        """Transfer leadership to the voter that is best placed. Raises BadTransferee if there is no other voter."""
         others = [voter for voter in self.node.configuration.voters() if voter != self._member]
         if not others:
             raise BadTransferee
-        await self.transfer_leadership(max(others, key=self.node.match_index))
+        full, node = self._disks.members(), self.node
+        await self.transfer_leadership(
+            max(others, key=lambda voter: (node.is_reachable(voter), voter not in full, node.match_index(voter)))
+        )
 
     def mark_removed(self) -> None:
         """Complete `removed`: another member, or the log, says that the cluster has removed this member."""
@@ -307,14 +333,15 @@ class RaftProposer(Proposer):
 
     def start(self) -> None:
         """Join the cluster. A single voter elects itself at once."""
+        self._disks.set_own(self._journal.is_full)
         if self.node.is_single_voter:
             self.node.campaign()
         self._cycle()
         self._on_timer()
 
     async def resign(self) -> None:
-        """Transfer leadership before a graceful shutdown, if another voter can take it."""
-        if self.node.state == raft.LEADER and not self.node.is_single_voter:
+        """Transfer leadership, if another voter can take it."""
+        if self.node.state == raft.LEADER and not self.node.is_single_voter and not self._is_blocked:
             try:
                 async with asyncio.timeout(self._timing.election_s * 2):
                     await self._transfer_to_any()
@@ -326,6 +353,8 @@ class RaftProposer(Proposer):
         self._stopped = True
         if self._timer is not None:
             self._timer.cancel()
+        if self._handover is not None:
+            self._handover.cancel()
         self._fail_callers()
         self._syncer.close()
         self.node.destroy()
@@ -345,6 +374,10 @@ class RaftProposer(Proposer):
             SINGLE_VOTER_TICK_S if idle else self._timing.heartbeat_s / 2, self._on_timer
         )
         self._queue.expire()
+        if self._disks.notify_if_due():
+            self._is_space_check_due = True
+            if self._is_leader and (self._handover is None or self._handover.done()) and self._disks.writable_quorum():
+                self._handover = asyncio.create_task(self.resign())
         self.wake()
 
     def _cycle(self) -> None:
@@ -356,6 +389,9 @@ class RaftProposer(Proposer):
         if self._stopped or self.failed.done():
             return
         try:
+            if self._is_stalled_for(REQUEST_TIMEOUT_S):
+                self._wait_for_disk()
+                return
             if self._syncing:
                 self._was_woken_during_sync = True
                 self._commit_during_sync()
@@ -368,13 +404,29 @@ class RaftProposer(Proposer):
             if not self._was_tick_skipped:
                 self._tick()
                 self._transport.flush_entries()
-            if self._journal.is_dirty:
-                self._syncing = True
-                self._syncer.run(self._journal.sync, self._on_synced)
+            if self._journal.is_dirty or self._is_space_check_due:
+                self._start_sync()
             else:
                 self._on_durable()
         except Exception as error:
             self._fail_member(error)
+
+    def _start_sync(self) -> None:
+        self._syncing, self._sync_began, self._is_space_check_due = True, self._clock(), False
+        self._syncer.run(self._journal.sync, self._on_synced)
+
+    def _wait_for_disk(self) -> None:
+        """Keep memory bounded while nothing can be written, and try a refused frame again."""
+        self._transport.discard_inbox()
+        if self._is_space_check_due and not self._syncing:
+            self._start_sync()
+
+    def _on_frame_refused(self) -> None:
+        # The entries stay in the journal, because other members may have them. Their outcome is unknown.
+        self._queue.fail_all(RequestTimeout())
+        self._follower_reads.fail(MemberDiskFull())
+        self._leader_reads.fail(MemberDiskFull())
+        self._has_applied_all = self.node.commit_alone(self._journal.durable_index)
 
     def _commit_during_sync(self) -> None:
         """Answer the callers of earlier entries, which would otherwise wait for the sync of later ones."""
@@ -416,12 +468,20 @@ class RaftProposer(Proposer):
 
     def _on_synced(self, error: Exception | None) -> None:
         self._syncing = False
-        if error is not None:
+        self._is_blocked = isinstance(error, FrameRefused)
+        if error is not None and not self._is_blocked:
             self._fail_member(error)
             return
         if self._stopped:
             return
         try:
+            self._disks.set_own(self._journal.is_full)
+            if (refusal := self._disks.refusal()) is not None:
+                self._queue.fail_queued(refusal)
+            if self._is_blocked:
+                self._on_frame_refused()
+                return
+            self._has_applied_all = False
             self._on_durable()
         except Exception as raised:
             self._fail_member(raised)

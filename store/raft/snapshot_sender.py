@@ -35,8 +35,8 @@ class SnapshotSender:
         proposer.node.needs_snapshot = self.send
 
     def send(self, target: int) -> None:
-        """Start a transfer to `target`, unless one is under way."""
-        if target not in self._sending:
+        """Start a transfer to `target`, unless one is under way or its disk is full."""
+        if target not in self._sending and target not in self._proposer.status().full_disks:
             task = asyncio.create_task(self._send(target))
             self._sending[target] = task
             task.add_done_callback(lambda _done: self._sending.pop(target, None))

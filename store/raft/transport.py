@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Protocol
 
-from etcd.peer_pb2 import Envelope, StaleTerm, Vote, VoteRequest
+from etcd.peer_pb2 import DiskFull, Envelope, StaleTerm, Vote, VoteRequest
 from pysyncobj.node import Node
 from pysyncobj.transport import Transport
 from typing_extensions import override
@@ -60,6 +60,7 @@ class RaftTransport(Transport):  # type: ignore[misc]
         self._clock = clock
         self._leader_timeout_s = leader_timeout_s
         self.wake = wake
+        self.on_disk_full: Callable[[int], None] = lambda _member: None
         self._entries: dict[int, list[Envelope]] = {}
         self._after_sync: dict[int, list[Envelope]] = {}
         self._inbox: list[Envelope] = []
@@ -110,12 +111,34 @@ class RaftTransport(Transport):  # type: ignore[misc]
         for member, envelopes in waiting.items():
             self._peers.transmit(member, envelopes)
 
+    def send_disk_full(self) -> None:
+        """Tell all members that the disk of this one is full. The journal need not be durable."""
+        for member in self.node.configuration.all():
+            if self._member != member.ID:
+                self._send_without_term(member.ID, DiskFull())
+
+    def _send_without_term(self, member: int, disk_full: DiskFull | None) -> None:
+        envelope = Envelope(cluster_id=self._cluster, sender=self._member, destination=member, disk_full=disk_full)
+        self._peers.transmit(member, [envelope])
+
     # -- receiving ---------------------------------------------------------------------------------------------
 
     def deliver(self, envelope: Envelope) -> None:
         """Queue a received envelope for `process_inbox`."""
+        if envelope.HasField("disk_full"):
+            if self._rejection_reason(envelope, "disk_full", envelope.sender) is None:
+                self.on_disk_full(envelope.sender)
+                # The sender would close a stream that stays without a response.
+                self._send_without_term(envelope.sender, None)
+            return
         self._inbox.append(envelope)
         self.wake()
+
+    def discard_inbox(self) -> None:
+        """Drop received messages, while this member cannot write. Raft sends them again."""
+        if self._inbox:
+            self.dropped["disk full or stalled"] += len(self._inbox)
+            self._inbox = []
 
     def process_inbox(self) -> None:
         """Pass received messages to the node, except those that are stale or invalid."""

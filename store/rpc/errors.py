@@ -25,6 +25,9 @@ TABLE: dict[type[StoreError], tuple[grpc.StatusCode, str]] = {
     errors.Compacted: (_RANGE, "etcdserver: mvcc: required revision has been compacted"),
     errors.FutureRevision: (_RANGE, "etcdserver: mvcc: required revision is a future revision"),
     errors.NoSpace: (_EXHAUSTED, "etcdserver: mvcc: database space exceeded"),
+    errors.DiskFull: (_EXHAUSTED, "etcdserver: mvcc: database space exceeded: the disk is full"),
+    # Without etcd's prefix, so that the apiserver changes to another member at once.
+    errors.MemberDiskFull: (_UNAVAILABLE, "the disk of this member is full; use another member"),
     errors.LeaseNotFound: (_NOT_FOUND, "etcdserver: requested lease not found"),
     errors.LeaseExists: (_PRECONDITION, "etcdserver: lease already exists"),
     errors.LeaseTTLTooLarge: (_RANGE, "etcdserver: too large lease TTL"),

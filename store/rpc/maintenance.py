@@ -9,7 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from etcd.rpc_pb2 import (
+    NONE,
+    NOSPACE,
+    AlarmMember,
     AlarmRequest,
+    AlarmResponse,
     AlarmType,
     DefragmentRequest,
     DefragmentResponse,
@@ -26,6 +30,7 @@ from etcd.rpc_pb2 import (
 )
 
 from store.errors import NoSpace
+from store.maintenance.alarms import DISK_FULL
 from store.maintenance.hash_kv import hash_kv
 from store.raft import proposer as kinds
 from store.raft.proposer import Proposer
@@ -113,18 +118,30 @@ class MaintenanceServicer:
             raftTerm=status.term,
             raftAppliedIndex=status.applied,
             isLearner=status.member in state_machine.members and state_machine.members.get(status.member).isLearner,
-            errors=[
-                f"memberID:{member} alarm:{AlarmType.Name(alarm)} " for member, alarm in sorted(state_machine.alarms)
-            ],
+            errors=[f"memberID:{member} alarm:{AlarmType.Name(alarm)} " for member, alarm in self._alarms()],
         )
+        response.errors.extend(f"memberID:{member} {DISK_FULL}" for member in sorted(status.full_disks))
         if not status.leader:
             response.errors.append("etcdserver: no leader")
         return self._headers.answer(response, state_machine.keyspace.revision)
 
+    def _alarms(self) -> list[tuple[int, AlarmType]]:
+        """Return member and type of the alarms in the log, and of full disks."""
+        full_disks = {(member, NOSPACE) for member in self._proposer.status().full_disks}
+        return sorted(self._replica.state_machine.alarms | full_disks)
+
     async def alarm(self, raw: bytes) -> bytes:
-        """List, raise or clear alarms."""
-        AlarmRequest.FromString(raw)
-        return self._headers.answer_result(await self._proposer.propose(kinds.ALARM, raw))
+        """List, raise or clear alarms. Listing writes nothing, so that it works on a full disk."""
+        request = AlarmRequest.FromString(raw)
+        if request.action != AlarmRequest.GET:
+            return self._headers.answer_result(await self._proposer.propose(kinds.ALARM, raw))
+        await self._proposer.barrier()
+        alarms = [
+            AlarmMember(memberID=member, alarm=alarm)
+            for member, alarm in self._alarms()
+            if request.alarm in (NONE, alarm)
+        ]
+        return self._headers.answer(AlarmResponse(alarms=alarms), self._replica.state_machine.keyspace.revision)
 
     async def defragment(self, raw: bytes) -> bytes:
         """Free compacted data. The store does so by itself; this waits until it is done."""

@@ -142,6 +142,10 @@ class PeerServicer:
                         term = chunk.term
                     await asyncio.to_thread(write_all, descriptor, chunk.data)
                 await asyncio.to_thread(os.fsync, descriptor)
+            except OSError as error:
+                # The part that has arrived may be what fills the disk.
+                incoming.unlink(missing_ok=True)
+                await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, f"cannot write {incoming}: {error.strerror}")
             finally:
                 os.close(descriptor)
             try:

@@ -118,8 +118,25 @@ class DurableJournal(Journal):  # type: ignore[misc]
         """True if anything must be synced before a message may leave."""
         return bool(self._unwritten or self._state_changed or self._cut_from or self._restart)
 
+    @property
+    def is_full(self) -> bool:
+        """True if the disk lacked space at the last `sync`, which also finds out when it has some again."""
+        return self._wal.is_full
+
+    @property
+    def durable_index(self) -> int:
+        """Index of the last entry that has been written."""
+        return self._unwritten[0][1] - 1 if self._unwritten else self.entries[-1][1]
+
     def sync(self) -> bool:
-        """Write everything new as one frame. Return whether there was anything to write. Raises OSError."""
+        """Write everything new as one frame. Return whether there was anything to write.
+
+        Raises:
+            FrameRefused: the disk is full. Everything new stays for the next call.
+            OSError: the log is unusable.
+        """
+        if self._wal.is_full:
+            self._wal.reserve()
         if not self.is_dirty:
             return False
         frame = Frame(restart=self._restart, cut_from=self._cut_from, state=self._state)

@@ -103,7 +103,11 @@ class SnapshotFile:
 
     def commit(self, descriptor: int) -> None:
         """Sync the new file and replace the current one with it. Raises OSError."""
-        os.fsync(descriptor)
+        try:
+            os.fsync(descriptor)
+        except OSError:
+            self.abort_write(descriptor)
+            raise
         os.close(descriptor)
         atomic_file.rename(self._unfinished, self.path)
 

@@ -21,6 +21,8 @@ from store.replica import Replica
 log = structlog.get_logger(__name__)
 
 CHECK_INTERVAL_S = 1.0
+# Pause after a failed snapshot. Each attempt on a disk with too little space fills it for a moment.
+RETRY_S = 10.0
 # A snapshot is due when the log has grown by this much or by a quarter of the last snapshot, whichever is more.
 LOG_BYTES = 16 * 1024 * 1024
 LOG_ENTRIES = 50_000
@@ -183,4 +185,5 @@ class Snapshotter:
                     await self.take()
                 except OSError as error:
                     log.error("snapshot failed, log keeps growing", error=str(error))
+                    await asyncio.sleep(RETRY_S)
             self.release_applied()

@@ -3,12 +3,17 @@
 A frame is one group commit behind one checksum: after a crash, all of it is there or none. Term and vote are in the
 same log as the entries. Each segment begins with identity, term and vote, so that older segments can be deleted,
 and with the format version. Every future format has to keep that first frame readable.
+
+The newest segment has RESERVE_BYTES allocated behind its end. When the disk cannot replenish them, the log is full: the
+member stops to accept writes, and the reserve takes the entries in flight, terms and votes, also after a restart.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -16,15 +21,24 @@ from etcd.log_pb2 import Frame, HardState, Identity
 from google.protobuf.message import DecodeError
 from steersman import atomic_file, formats
 
+from store.raft.log.allocation import NO_SPACE, allocate
 from store.raft.log.fsync import DataCorrupt, write_all
 from store.raft.log.record import Corruption, encode_record, read_records
 
 SEGMENT_BYTES = 16 * 1024 * 1024
+RESERVE_BYTES = 4 * 1024 * 1024
+ALLOCATION_BYTES = 64 * 1024
+# A full log needs this much beyond its reserve to resume, so that the next write does not fill it again.
+RESUME_BYTES = 1024 * 1024
 SUFFIX = ".wal"
 UNFINISHED = ".wal-new"
 
 # An entry in PySyncObj's format: command, index, term.
 Entry = tuple[bytes, int, int]
+
+
+class FrameRefused(OSError):
+    """The disk has no space for a frame. The log is as before, and the frame may be appended again."""
 
 
 @dataclass
@@ -68,8 +82,12 @@ class _Segment:
 class WriteAheadLog:
     """Appends frames and makes them durable.
 
-    After an OSError from `append` the content of the file is unknown, and the log rejects further use: restart the
-    process, which recovers what is there.
+    After an OSError other than FrameRefused from `append` the content of the file is unknown, and the log rejects
+    further use: restart the process, which recovers what is there. That includes a sync that fails for lack of space.
+    The kernel drops the pages then, so a second sync would report success for lost data.
+
+    Attributes:
+        is_full: whether the disk lacks the space for the reserve.
     """
 
     def __init__(self, folder: Path, sync: Callable[[int], None] = os.fdatasync) -> None:
@@ -79,9 +97,12 @@ class WriteAheadLog:
         self._segments: list[_Segment] = []
         self._descriptor = -1
         self._size = 0
+        self._allocated = 0
+        self._rotate_at = SEGMENT_BYTES
         self._sequence = 0
         self._broken = False
-        self._recovered_version = formats.UNMARKED
+        self._segment_version = formats.UNMARKED
+        self.is_full = False
         self.identity = Identity()
         self.state = HardState()
         self.bytes_written = 0
@@ -140,10 +161,15 @@ class WriteAheadLog:
         self._sequence = expected
         self.identity = recovered.identity
         self.state.CopyFrom(recovered.state)
-        if self._recovered_version != formats.STORE_LOG.version:
+        with suppress(FrameRefused):
+            self._upgrade_format()
+        self.reserve()
+        return recovered
+
+    def _upgrade_format(self) -> None:
+        if self._segment_version != formats.STORE_LOG.version:
             # New frames must follow one that has their version.
             self.rotate()
-        return recovered
 
     def _replay_record(self, recovered: RecoveredLog, segment: _Segment, payload: bytes, offset: int) -> None:
         try:
@@ -151,7 +177,7 @@ class WriteAheadLog:
         except DecodeError as error:
             raise DataCorrupt(segment.path, offset, "the record cannot be decoded") from error
         if frame.format_version:
-            self._recovered_version = formats.STORE_LOG.check(frame.format_version, segment.path)
+            self._segment_version = formats.STORE_LOG.check(frame.format_version, segment.path)
         try:
             replay(frame, recovered)
         except ValueError as error:
@@ -165,48 +191,111 @@ class WriteAheadLog:
             os.ftruncate(self._descriptor, end)
             os.fsync(self._descriptor)
         os.lseek(self._descriptor, end, os.SEEK_SET)
-        self._size = end
+        self._size = self._allocated = end
 
     def append(self, frame: Frame) -> None:
-        """Write a frame and return when it is durable. Raises OSError, after which the log is unusable."""
+        """Write a frame and return when it is durable.
+
+        Raises:
+            FrameRefused: the frame fits neither into the reserve nor onto the disk.
+            OSError: the log is unusable.
+        """
         if self._broken:
             raise OSError("the log is unusable after a failed write or sync")
-        if self._size >= SEGMENT_BYTES:
-            self.rotate()
+        try:
+            self._upgrade_format()
+            self._rotate_if_due()
+            self._size += self._write(self._descriptor, self._size, frame)
+        except FrameRefused:
+            self.is_full = True
+            raise
         if frame.HasField("state"):
             self.state.CopyFrom(frame.state)
         if frame.entries:
             segment = self._segments[-1]
             segment.last_index = max(segment.last_index, frame.entries[-1].index)
-        self._write(frame)
+        self.reserve()
 
-    def _write(self, frame: Frame) -> None:
+    def reserve(self) -> None:
+        """Replenish the reserve, and update `is_full`."""
+        wanted = self._size + RESERVE_BYTES + (RESUME_BYTES if self.is_full else 0)
+        self._allocated = _allocate_until(self._descriptor, max(self._allocated, self._size), wanted)
+        self.is_full = self._allocated < wanted
+
+    def _write(self, descriptor: int, end: int, frame: Frame) -> int:
+        """Write and sync a frame at the end of a file; return its size."""
         data = encode_record(self._sequence, frame.SerializeToString())
+        is_written = False
         try:
-            write_all(self._descriptor, data)
-            self._sync(self._descriptor)
-        except OSError:
+            write_all(descriptor, data)
+            is_written = True
+            self._sync(descriptor)
+        except OSError as error:
+            # After a failed sync too: a restarted process would read the frame from the page cache, as if durable.
+            is_removed = self._truncate(descriptor, end)
+            if is_removed and not is_written and error.errno in NO_SPACE:
+                raise FrameRefused(error.errno, error.strerror) from error
             self._broken = True
             raise
         self._sequence += 1
-        self._size += len(data)
         self.bytes_written += len(data)
         self.syncs += 1
+        return len(data)
 
-    def _open_segment(self, number: int) -> None:
+    def _truncate(self, descriptor: int, end: int) -> bool:
+        """Remove what a failed write has left; return whether that is durable."""
+        try:
+            if os.fstat(descriptor).st_size > end:
+                os.ftruncate(descriptor, end)
+                if descriptor == self._descriptor:
+                    self._allocated = end
+            os.lseek(descriptor, end, os.SEEK_SET)
+            os.fsync(descriptor)
+        except OSError:
+            return False
+        return True
+
+    def _rotate_if_due(self) -> None:
+        if self._size >= self._rotate_at:
+            try:
+                self._open_segment(self._segments[-1].number + 1, needs_reserve=True)
+            except FrameRefused:
+                # The old segment has a reserve, so stay in it.
+                self._rotate_at = self._size + RESUME_BYTES
+
+    def _open_segment(self, number: int, *, needs_reserve: bool = False) -> None:
+        """Continue in a new segment. After FrameRefused the old one stays in use."""
         # Rename the segment only when its first frame is durable, so that no segment is ever empty.
         path = self._folder / f"{number:016x}{SUFFIX}"
         unfinished = path.with_suffix(UNFINISHED)
+        with ExitStack() as undo:
+            try:
+                descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
+            except OSError as error:
+                if error.errno in NO_SPACE:
+                    raise FrameRefused(error.errno, error.strerror) from error
+                raise
+            undo.callback(os.close, descriptor)
+            undo.callback(unfinished.unlink, missing_ok=True)
+            allocated = _allocate_until(descriptor, 0, RESERVE_BYTES)
+            if needs_reserve and allocated < RESERVE_BYTES:
+                raise FrameRefused(errno.ENOSPC, os.strerror(errno.ENOSPC))
+            head = Frame(identity=self.identity, state=self.state, format_version=formats.STORE_LOG.version)
+            size = self._write(descriptor, 0, head)
+            try:
+                atomic_file.rename(unfinished, path)
+            except OSError:
+                self._broken = True
+                raise
+            undo.pop_all()
+        if self._descriptor >= 0:
+            # Free the reserve of the old segment.
+            with suppress(OSError):
+                os.ftruncate(self._descriptor, self._size)
         self.close()
-        self._descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         self._segments.append(_Segment(path, number))
-        self._size = 0
-        self._write(Frame(identity=self.identity, state=self.state, format_version=formats.STORE_LOG.version))
-        try:
-            atomic_file.rename(unfinished, path)
-        except OSError:
-            self._broken = True
-            raise
+        self._descriptor, self._size, self._allocated = descriptor, size, allocated
+        self._rotate_at, self._segment_version = SEGMENT_BYTES, formats.STORE_LOG.version
 
     def rotate(self) -> None:
         """Start a new segment, so that the older ones can be deleted."""
@@ -230,3 +319,11 @@ class WriteAheadLog:
         if self._descriptor >= 0:
             os.close(self._descriptor)
             self._descriptor = -1
+
+
+def _allocate_until(descriptor: int, allocated: int, wanted: int) -> int:
+    """Allocate a file from one offset to another, as far as the disk allows; return the offset reached."""
+    # In steps, because tmpfs frees the whole range of a call that fails, even if a part was allocated before.
+    while allocated < wanted and allocate(descriptor, allocated, ALLOCATION_BYTES):
+        allocated += ALLOCATION_BYTES
+    return allocated

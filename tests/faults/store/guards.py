@@ -96,7 +96,7 @@ GUARDS = [
         "2",
         "what is appended is synced",
         "raft/log/wal.py",
-        "            self._sync(self._descriptor)\n",
+        "            self._sync(descriptor)\n",
         "",
         (
             f"{WAL}::test_files_and_frames_are_synced_before_they_are_used",
@@ -150,16 +150,16 @@ GUARDS = [
         "2",
         "term and vote outlive the files they were written to",
         "raft/log/wal.py",
-        "self._write(Frame(identity=self.identity, state=self.state, ",
-        "self._write(Frame(identity=self.identity, ",
+        "head = Frame(identity=self.identity, state=self.state, ",
+        "head = Frame(identity=self.identity, ",
         (f"{WAL}::test_deleting_old_segments_keeps_term_and_vote",),
     ),
     Guard(
         "2",
         "a snapshot is synced before it takes the place of another",
         "raft/log/snapshot.py",
-        "        os.fsync(descriptor)\n",
-        "",
+        "            os.fsync(descriptor)\n",
+        "            pass\n",
         (f"{WAL}::test_files_and_frames_are_synced_before_they_are_used",),
     ),
     Guard(
@@ -198,11 +198,11 @@ GUARDS = [
         "3",
         "what rests on the disk leaves behind it",
         "raft/raft_proposer.py",
-        """            if self._journal.is_dirty:
-                self._syncing = True""",
-        """            if self._journal.is_dirty:
+        """            if self._journal.is_dirty or self._is_space_check_due:
+                self._start_sync()""",
+        """            if self._journal.is_dirty or self._is_space_check_due:
                 self._transport.flush()
-                self._syncing = True""",
+                self._start_sync()""",
         (
             f"{TURNS}::test_a_follower_acknowledges_after_its_sync",
             f"{TURNS}::test_a_vote_is_sent_after_its_sync",

@@ -1,15 +1,20 @@
-"""Full and failing disks: the member exits, and its acknowledged writes are there when the disk works again."""
+"""A member serves reads on a full disk, and exits on a failing one. Acknowledged writes are never lost."""
 
 from __future__ import annotations
 
 import contextlib
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from etcd import rpc_pb2 as pb
+from etcd.log_pb2 import Frame
 
 from host.subprocesses import CommandFailed, run
+from store.maintenance import maintenance_client
+from store.raft.log.record import HEADER_BYTES
+from store.raft.log.wal import WriteAheadLog
 from tests.store.client import Client, Refused
 from tests.store.cluster import TestCluster
 from tests.store.process import StoreProcess
@@ -28,6 +33,15 @@ class Tmpfs:
 
     def grow(self, mebibytes: int) -> None:
         run("mount", "-o", f"remount,size={mebibytes}m", self.path)
+
+    def fill(self) -> None:
+        """Take all free space, as another program would."""
+        with contextlib.suppress(OSError), (self.path / "filler").open("ab", buffering=0) as file:
+            while True:
+                file.write(bytes(64 * 1024))
+
+    def free(self) -> None:
+        (self.path / "filler").unlink()
 
     def remove(self) -> None:
         run("umount", self.path)
@@ -75,7 +89,7 @@ class ThinDisk:
 
 @pytest.fixture
 def tmpfs(tmp_path: Path) -> Iterator[Tmpfs]:
-    made = Tmpfs(tmp_path / "full", 1)
+    made = Tmpfs(tmp_path / "full", 8)
     try:
         yield made
     finally:
@@ -138,25 +152,77 @@ async def test_a_file_that_may_not_grow_ends_the_member_and_loses_nothing(tmp_pa
         print(process.output()[-4000:])
 
 
-async def test_a_full_disk_ends_the_member_and_loses_nothing(tmp_path: Path, tmpfs: Tmpfs) -> None:
+async def accepts(client: Client, key: bytes = b"room") -> bool:
+    with contextlib.suppress(Refused):
+        await client.put(key)
+        return True
+    return False
+
+
+async def alarmed(client: Client) -> list[int]:
+    return [alarm.memberID for alarm in (await client.call("Maintenance", "Alarm", pb.AlarmRequest())).alarms]
+
+
+def fill_last_page(process: StoreProcess) -> None:
+    """Append empty frames until the last page of the log has no room for the frame of a new term."""
+    log = WriteAheadLog(process.folder / "member" / "wal")
+    log.recover()
+    while -log.size() % os.sysconf("SC_PAGESIZE") >= HEADER_BYTES:
+        log.append(Frame())
+    log.close()
+
+
+def lose_reserve(process: StoreProcess) -> None:
+    """Leave the log as an older release does, or a file system that cannot allocate in advance."""
+    for file in (process.folder / "member" / "wal").iterdir():
+        os.truncate(file, file.stat().st_size)
+
+
+@pytest.mark.parametrize("has_reserve", [True, False])
+async def test_a_member_serves_reads_on_a_full_disk_and_resumes(tmpfs: Tmpfs, has_reserve: bool) -> None:
+    # Its output goes to the full disk too.
     process = StoreProcess(tmpfs.path / "data")
-    process.log = tmp_path / "store.log"
     client = Client(process.target)
     try:
         await ready(process, client)
-        acknowledged = await writes_until_it_ends(client, 3000)
-        assert len(acknowledged) > 100
-        assert process.wait() == 1
-        assert "member failed" in process.output() and "No space left on device" in process.output()
-        # With the disk still full, the member starts or reports the cause, and loses nothing by trying.
-        process.start()
-        with contextlib.suppress(Refused):
-            await client.put(b"x", b"y" * 3000, timeout=3)
-        process.kill()
-        tmpfs.grow(50)
-        await ready(process, client)
+        watch = await client.watch(b"room")
+        if not has_reserve:
+            lose_reserve(process)
+        tmpfs.fill()
+        with process.log.open("ab", buffering=0) as log, contextlib.suppress(OSError):
+            while True:
+                log.write(b" ")
+        acknowledged = await writes_until_it_ends(client, 300)
+        with pytest.raises(Refused, match="database space exceeded: the disk is full"):
+            await client.put(b"refused")
         await holds(client, acknowledged)
-        await client.put(b"room", b"again" * 10_000)
+        assert await alarmed(client) == [(await client.status()).header.member_id]
+        with maintenance_client.channel(process.target, None) as channel:
+            [line] = maintenance_client.alarms(channel)
+        assert "the disk of the member default is full" in line
+
+        tmpfs.free()
+        await eventually(lambda: accepts(client))
+        assert not await alarmed(client)
+        assert len(await watch.events(1)) == 1
+
+        # The last write before a crash is committed, but the log does not say so yet.
+        await client.put(b"k-last", b"k-last")
+        process.kill()
+        if not has_reserve:
+            fill_last_page(process)
+            lose_reserve(process)
+        tmpfs.fill()
+        process.start()
+        await holds(client, [*acknowledged, b"k-last"])
+        assert await client.get(b"refused") is None
+        acknowledged += await writes_until_it_ends(client, 30_000)
+        assert await alarmed(client)
+        tmpfs.free()
+        await eventually(lambda: accepts(client))
+        process.kill()
+        await ready(process, client)
+        await holds(client, [*acknowledged, b"k-last"])
     finally:
         await client.close()
         process.kill()
@@ -197,33 +263,64 @@ async def leads(cluster: TestCluster, name: str) -> bool:
     return leader == name
 
 
-@pytest.mark.long
-async def test_the_cluster_replaces_a_leader_whose_disk_is_full(tmp_path: Path, tmpfs: Tmpfs) -> None:
+@pytest.mark.slow
+async def test_one_full_disk_of_three_stops_nothing_and_two_stop_writes_only(tmp_path: Path, tmpfs: Tmpfs) -> None:
     cluster = TestCluster(tmp_path)
+    second = Tmpfs(tmp_path / "second", 32)
     try:
-        some = cluster.members["b"]
-        some.log = tmp_path / "store.log"
-        some.folder = tmpfs.path / "data"
+        for name, disk in (("b", tmpfs), ("c", second)):
+            cluster.members[name].folder = disk.path / "data"
         cluster.start()
         await eventually(lambda: leads(cluster, "b"), 20)
-        client = cluster.client("a")
+        ids, client = await cluster.ids(), cluster.client("a")
         acknowledged: list[bytes] = []
 
-        async def ended() -> bool:
+        async def write(size: int) -> None:
             key = b"k%05d" % len(acknowledged)
+            # An election may fail a write.
             with contextlib.suppress(Refused):
-                await client.put(key, key.ljust(5000, b"."), timeout=3)
+                await client.put(key, key.ljust(size, b"."))
                 acknowledged.append(key)
-            return not some.is_up
 
-        await eventually(ended, 60)
-        assert "No space left on device" in some.output()
-        await cluster.leader()
-        await client.put(b"the others", b"go on")
-        await holds(client, acknowledged)
+        async def has_handed_over() -> bool:
+            if not (status := await client.status()).errors:
+                await write(50_000)
+            return status.leader in (ids["a"], ids["c"]) and f"memberID:{ids['b']} disk is full" in status.errors
+
+        async def is_blocked() -> bool:
+            await write(500_000)
+            try:
+                await cluster.client("b").get(b"room")
+            except Refused as refused:
+                return "the disk of this member is full" in str(refused.text)
+            return False
+
+        async def is_refused() -> bool:
+            try:
+                await client.put(b"more", bytes(50_000))
+            except Refused as refused:
+                return refused.code.name == "RESOURCE_EXHAUSTED"
+            return False
+
+        async def is_readable(name: str) -> bool:
+            with contextlib.suppress(Refused):
+                await holds(cluster.client(name), acknowledged)
+                return True
+            return False
+
+        tmpfs.fill()
+        await eventually(has_handed_over, 30)
+        # The others write on, beyond the reserve of the full member.
+        await eventually(is_blocked, 60)
+        await eventually(lambda: accepts(client), 20)
+        second.fill()
+        await eventually(is_refused, 30)
+        await eventually(lambda: is_readable("a"), 20)
+        second.free()
         tmpfs.grow(50)
-        cluster.start("b")
-        await cluster.leader()
-        await holds(cluster.client("b"), acknowledged)
+        await eventually(lambda: accepts(cluster.client("b")), 30)
+        await eventually(lambda: is_readable("b"), 20)
+        assert all(process.is_up for process in cluster.members.values())
     finally:
         await cluster.close()
+        second.remove()

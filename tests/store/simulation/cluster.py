@@ -6,6 +6,7 @@ One seed determines everything. The members are the real ones; clock, disk and n
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import random
 from collections.abc import Callable
 from pathlib import Path
@@ -22,7 +23,7 @@ from store.raft import proposer as kinds
 from store.raft import pysyncobj_node as raft
 from store.raft.log import snapshot
 from store.raft.log.journal import SNAPSHOT_PLACEHOLDER, DurableJournal
-from store.raft.log.wal import RecoveredLog, replay
+from store.raft.log.wal import FrameRefused, RecoveredLog, replay
 from store.raft.pysyncobj_node import LogApplier, PySyncObjNode, Timing
 from store.raft.raft_proposer import RaftProposer
 from store.raft.transport import RaftTransport
@@ -43,12 +44,25 @@ class SimWal:
 
     def __init__(self) -> None:
         self.frames: list[bytes] = []
+        self.is_full = False
+        # Number of frames that the reserve still takes; None: the disk has space.
+        self.reserved_frames: int | None = None
+        self.refusals = 0
+
+    def reserve(self) -> None:
+        self.is_full = self.reserved_frames is not None
 
     def forget(self, count: int) -> None:
         """Lose the newest frames, like a disk that reports syncs which it has not done."""
         del self.frames[max(1, len(self.frames) - count) :]
 
     def append(self, frame: Frame) -> None:
+        self.reserve()
+        if self.reserved_frames == 0:
+            self.refusals += 1
+            raise FrameRefused
+        if self.reserved_frames is not None:
+            self.reserved_frames -= 1
         self.frames.append(frame.SerializeToString())
 
     def recover(self) -> RecoveredLog:
@@ -73,8 +87,12 @@ class SimSyncer:
 
     def run(self, work: Callable[[], object], done: Callable[[Exception | None], None]) -> None:
         def finish() -> None:
-            work()
-            done(None)
+            try:
+                work()
+            except FrameRefused as error:
+                done(error)
+            else:
+                done(None)
 
         delay = self._cluster.random.random() * 0.004
         self._timer = self._cluster.loop.call_later(delay, finish)
@@ -120,7 +138,8 @@ class SimMember:
             journal.clear()
             for entry in entries:
                 journal.add(*entry)
-            journal.sync()
+            with contextlib.suppress(FrameRefused):
+                journal.sync()
         self.replica = Replica(state_machine)
         self.transport = RaftTransport(
             cluster=CLUSTER,
@@ -276,6 +295,7 @@ class SimCluster:
         self.changing = changing
         self.changes_made = 0
         self.disks_lie = False
+        self.disks_fill = False
         self.random = random.Random(seed)
         self.loop = loop
         numbers = range(1, size + 1)
@@ -418,7 +438,9 @@ class SimCluster:
                 await self._change_members()
                 continue
             some = self.members[self.random.choice(sorted(self.members))]
-            if kind < 0.25 and some.up:
+            if self.disks_fill and self.random.random() < 0.4:
+                some.wal.reserved_frames = self.random.choice([None, None, 0, 3, 50])
+            elif kind < 0.25 and some.up:
                 some.crash()
             elif kind < 0.5 and not some.up and not some.is_gone:
                 some.start()
@@ -516,6 +538,7 @@ class SimCluster:
         self.heal()
         self.loss = self.duplicates = 0.0
         for sim in self.members.values():
+            sim.wal.reserved_frames = None
             if not sim.up and not sim.is_gone:
                 sim.start()
         deadline = self.loop.time() + 30
@@ -530,6 +553,7 @@ class SimCluster:
             except (StoreError, TimeoutError):
                 if self.loop.time() > deadline:
                     self._break("the cluster did not come back")
+                await asyncio.sleep(0.1)
         while len({sim.replica.state_machine.applied for sim in self._current()}) > 1:
             if self.loop.time() > deadline:
                 self._break("a member did not catch up")

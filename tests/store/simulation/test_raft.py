@@ -27,11 +27,12 @@ def run(
     *,
     changing: bool = False,
     disks_lie: bool = False,
+    disks_fill: bool = False,
 ) -> SimCluster:
     loop = VirtualLoop()
     monkeypatch.setattr(syncobj, "monotonicTime", loop.time)
     cluster = SimCluster(seed, loop, size, changing=changing)
-    cluster.disks_lie = disks_lie
+    cluster.disks_lie, cluster.disks_fill = disks_lie, disks_fill
     try:
         loop.run_until_complete(simulate(cluster, seconds))
     finally:
@@ -62,6 +63,16 @@ def test_guarantees_hold_during_membership_changes(monkeypatch: pytest.MonkeyPat
         assert is_linearizable(cluster.history), f"seed {seed}: what clients saw cannot have happened"
         changes += cluster.changes_made
     assert changes > SEEDS / 2
+
+
+@pytest.mark.slow
+def test_guarantees_hold_on_full_disks(monkeypatch: pytest.MonkeyPatch) -> None:
+    refusals = 0
+    for seed in range(FIRST, FIRST + SEEDS // 2):
+        cluster = run(seed, 1 if seed % 3 == 0 else 3, 6.0, monkeypatch, changing=seed % 2 == 0, disks_fill=True)
+        assert is_linearizable(cluster.history), f"seed {seed}: what clients saw cannot have happened"
+        refusals += sum(sim.wal.refusals for sim in cluster.members.values())
+    assert refusals > SEEDS / 4
 
 
 def test_disks_that_lie_are_found_out(monkeypatch: pytest.MonkeyPatch) -> None:

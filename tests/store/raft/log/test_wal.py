@@ -200,6 +200,27 @@ def test_after_a_failed_sync_the_log_is_not_used_again(tmp_path: Path) -> None:
     log.close()
 
 
+@pytest.mark.parametrize("code", [errno.ENOSPC, errno.EIO])
+def test_a_frame_whose_sync_failed_is_neither_retried_nor_recovered(tmp_path: Path, code: int) -> None:
+    failures: list[OSError] = []
+
+    def sync(descriptor: int) -> None:
+        if failures:
+            raise failures.pop()
+        os.fdatasync(descriptor)
+
+    log = WriteAheadLog(tmp_path / "wal", sync)
+    log.create(IDENTITY)
+    log.append(Frame(entries=[entry(1)]))
+    failures.append(OSError(code, os.strerror(code)))
+    for _ in range(2):
+        with pytest.raises(OSError) as raised:
+            log.append(Frame(entries=[entry(2)]))
+        assert not isinstance(raised.value, wals.FrameRefused)
+    log.close()
+    assert [index for _, index, _ in recovered(tmp_path).entries] == [1]
+
+
 class Steps:
     """Records the operations on the disk, in order."""
 
