@@ -23,7 +23,7 @@ from apiserver import errors
 from apiserver.authn.user import MASTERS, User
 from apiserver.registry.registry import Registry
 from apiserver.startup.system_objects import add_endpoint
-from apiserver.watchcache.watcher import WatchSelector
+from apiserver.watchcache.watcher import CacheEntry, WatchSelector
 
 log = structlog.get_logger(__name__)
 
@@ -40,6 +40,12 @@ FORGET_LOST_S = 600.0
 RETRY_S = 0.5
 # An apiserver whose lease was not renewed for this long has failed.
 FAILED_S = 30.0
+
+
+def _is_of_apiserver(lease: CacheEntry) -> bool:
+    return (
+        lease.namespace == heartbeats.NAMESPACE and lease.labels.get(heartbeats.IDENTITY_LABEL) == heartbeats.IDENTITY
+    )
 
 
 class ApiserverLease:
@@ -81,6 +87,19 @@ class ApiserverLease:
         self._others: dict[str, tuple[int, float]] = {}
         # By address in the Service `kubernetes` that has no lease: since when this apiserver has seen that.
         self._unleased: dict[str, float] = {}
+        self._is_store_full = False
+        # The lease that any apiserver wrote last, and the nodes that it lists as connected, once they are needed.
+        self._last_written: CacheEntry | None = None
+        self._last_connected: frozenset[str] | None = None
+        leases.cache.observe(self._observe)
+
+    def _observe(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
+        last = self._last_written
+        if new is None:
+            if last is not None and old is not None and old.revision == last.revision:
+                self._last_connected = frozenset()
+        elif _is_of_apiserver(new) and (last is None or new.revision > last.revision):
+            self._last_written, self._last_connected = new, None
 
     def connected(self, node: str) -> None:
         """Record a new heartbeat stream."""
@@ -113,7 +132,9 @@ class ApiserverLease:
                 await self._remove_failed()
                 await self._remove_unleased()
             except errors.ApiserverError as error:
-                log.warning("cannot renew the apiserver's lease", error=str(error))
+                was_store_full, self._is_store_full = self._is_store_full, isinstance(error, errors.StorageFull)
+                if not (was_store_full and self._is_store_full):
+                    log.warning("cannot renew the apiserver's lease", error=str(error))
                 await self._clock.sleep(RETRY_S)
                 continue
             with suppress(TimeoutError):
@@ -129,6 +150,21 @@ class ApiserverLease:
         nodes for lost.
         """
         return self._clock.monotonic() - self._renewed_at_s < self._expire_s
+
+    async def may_confirm(self, node: str) -> bool:
+        """Return whether a heartbeat that has just arrived may be confirmed.
+
+        While the store is full no lease can be renewed, and the fenced pods of healthy nodes would stop. The node
+        controller takes a node for lost only if it sees renewals by others after the lease that lists the node. So a
+        heartbeat may also be confirmed if that lease is still the last one written, by a read after the heartbeat.
+        """
+        if self.is_current():
+            return True
+        if not self._is_store_full or not await self._leases.cache.catch_up() or self._last_written is None:
+            return False
+        if self._last_connected is None:
+            self._last_connected = heartbeats.nodes_in(Lease.FromString(self._last_written.data), heartbeats.CONNECTED)
+        return node in self._last_connected
 
     async def _write(self) -> None:
         now_s = self._clock.monotonic()
@@ -150,7 +186,7 @@ class ApiserverLease:
             lease.spec.holder_identity = self._address or self._name
             lease.spec.lease_duration_seconds = int(self._expire_s)
             await self._leases.create(_USER, await renew(lease), _OPTIONS)
-        self._renewed_at_s = now_s
+        self._renewed_at_s, self._is_store_full = now_s, False
 
     async def _add_own_endpoint(self) -> None:
         """Add the endpoint of this apiserver if others removed it, because they did not see its lease renewed."""

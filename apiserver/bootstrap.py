@@ -286,9 +286,18 @@ class Apiserver:
                     cluster_ip=first_ip,
                 )
                 break
+            except errors.StorageFull as error:
+                if not self._is_ready.is_set():
+                    log.warning("cannot create system objects, serving reads meanwhile", error=str(error))
+                    await self._set_ready()
+                await asyncio.sleep(1)
             except (errors.ApiserverError, Compacted) as error:
                 log.warning("cannot create system objects, retrying", error=str(error))
                 await asyncio.sleep(0.2)
+        if not self._is_ready.is_set():
+            await self._set_ready()
+
+    async def _set_ready(self) -> None:
         self._is_ready.set()
         await self._server.set_serving(True)
         log.info("serving", addresses=list(self._settings.addresses))
@@ -298,7 +307,7 @@ class Apiserver:
         return max(registry.cache.revision for registry in self.registries.values())
 
     async def ready(self) -> None:
-        """Wait until requests are served."""
+        """Wait until requests are served, and the objects that every cluster has exist."""
         await self._tasks[-1]
 
     async def ended(self) -> None:

@@ -204,7 +204,7 @@ class DecryptionFailed(ApiserverError):
 
 
 class StorageFull(ApiserverError):
-    """The store has reached its size limit."""
+    """The store has reached its size limit, or its disk is full."""
 
 
 class NodeUnreachable(ApiserverError):

@@ -49,7 +49,7 @@ class HeartbeatHandlers:
         self._lease.connected(node)
         is_silent = False
         try:
-            while self._lease.is_current():
+            while await self._lease.may_confirm(node):
                 yield response
                 async with asyncio.timeout(MISSING_MAX * interval_s):
                     if await anext(requests, None) is None:

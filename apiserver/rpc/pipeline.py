@@ -267,6 +267,9 @@ class RequestPipeline:
                 if first_response is not None and not first_response.done():
                     first_response.cancel()
                     await asyncio.wait({first_response})
+                if first_response is not None and not first_response.cancelled():
+                    # The call may have been cancelled before this was awaited. Mark the exception as retrieved.
+                    first_response.exception()
                 if responses is not None:
                     await responses.aclose()
                 self._streams(resource, verb).dec()

@@ -49,6 +49,8 @@ HISTORY_MAX = 50
 _COMPACTED = "required revision has been compacted"
 _FUTURE = "required revision is a future revision"
 _NO_SPACE = "database space exceeded"
+_DISK_FULL = "the disk is full"
+_MEMBER_DISK_FULL = "the disk of this member is full"
 _LEARNER = "rpc not supported for learner"
 
 
@@ -149,7 +151,7 @@ class EtcdStorage(Storage):
         deadline = loop.time() + CALL_TIMEOUT_S
         backoff: Backoff | None = None
         limit_s = ATTEMPT_S if len(self._members) > 1 else CALL_TIMEOUT_S
-        is_repeated = False
+        is_repeated = may_be_applied = False
         while True:
             current = self._current
             try:
@@ -164,7 +166,7 @@ class EtcdStorage(Storage):
                 if error.code() is grpc.StatusCode.OUT_OF_RANGE and _FUTURE in details:
                     raise errors.BadRequest("continue_token", "the store has not reached that revision") from error
                 if error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED and _NO_SPACE in details:
-                    raise errors.StorageFull(f"the store is full: {details}") from error
+                    raise _storage_full(details, may_be_applied=may_be_applied) from error
                 backoff = backoff or Backoff(base_s=0.02, limit_s=0.2)
                 delay_s = backoff.next_s()
                 if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
@@ -182,6 +184,7 @@ class EtcdStorage(Storage):
                 )
                 if is_repeatable and loop.time() + delay_s < deadline:
                     is_repeated = True
+                    may_be_applied |= not is_learner and _MEMBER_DISK_FULL not in details
                     await asyncio.sleep(delay_s)
                     continue
                 raise errors.StorageUnavailable(f"the store is unavailable: {details}") from error
@@ -381,6 +384,17 @@ class EtcdStorage(Storage):
                 progress_request.send = lambda: None
             requesting.cancel()
             call.cancel()
+
+
+def _storage_full(details: str, *, may_be_applied: bool) -> errors.StorageFull:
+    if _DISK_FULL in details:
+        text = (
+            "the disk of the store is full, so nothing can be changed; free space on the control plane "
+            "(steer status names it), and writes resume by themselves"
+        )
+    else:
+        text = f"the store is full: {details}; delete objects, or raise the store's --quota-backend-bytes"
+    return errors.StorageFull(f"{text}. This write may still be applied" if may_be_applied else text)
 
 
 def _watch_request(prefix: str, start_revision: int) -> rpc_pb2.WatchRequest:

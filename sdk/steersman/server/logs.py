@@ -5,7 +5,8 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import MutableMapping
-from typing import Any
+from contextlib import suppress
+from typing import Any, TextIO, cast
 
 from steersman.server.imports import without_packages
 
@@ -15,6 +16,21 @@ with without_packages("rich", "greenlet"):
 
 LEVELS = ("debug", "info", "warning", "error")
 FORMATS = ("auto", "json", "console")
+
+
+class _LossyFile:
+    """Drops lines that cannot be written. A service must not fail because its log is on a full disk."""
+
+    def __init__(self, file: TextIO) -> None:
+        self._file = file
+
+    def write(self, text: str) -> None:
+        with suppress(OSError):
+            self._file.write(text)
+
+    def flush(self) -> None:
+        with suppress(OSError):
+            self._file.flush()
 
 
 def default() -> None:
@@ -57,7 +73,7 @@ def configure(service: str, *, level: str = "info", fmt: str = "auto") -> None:
     structlog.configure(
         processors=[*shared, *exceptions, renderer],
         wrapper_class=structlog.make_filtering_bound_logger(getattr(logging, level.upper())),
-        logger_factory=structlog.WriteLoggerFactory(file=sys.stderr),
+        logger_factory=structlog.WriteLoggerFactory(file=cast(TextIO, _LossyFile(sys.stderr))),
         cache_logger_on_first_use=True,
     )
     # Same format for libraries that use the standard library's logging, such as grpcwire, grpc and asyncio.
