@@ -12,12 +12,14 @@ def show_services() -> bool:
 
     Raises:
         SettingsError: its settings are damaged.
-        SystemExit: a service does not run, or the address of the computer has changed.
+        SystemExit: a service does not run, the store has an alarm, or the address of the computer has changed.
     """
     from steer.columns import cells
     from steer.output import printers
 
     from host import address_change, settings, startup
+    from host.membership.store_alarms import read_alarms
+    from host.settings import PKI
 
     known = settings.read()
     if known is None:
@@ -40,6 +42,9 @@ def show_services() -> bool:
     click.echo(printers.format_table(["SERVICE", "STATE", "FOR", "LOG"], rows))
     if problem := address_change.describe(known):
         click.echo(f"\nerror: {problem}", err=True)
+        raise SystemExit(1)
+    if known.is_control_plane and (alarms := read_alarms([known.address], PKI)):
+        click.echo("\n" + "\n".join(alarms), err=True)
         raise SystemExit(1)
     if not states or not all(state.pid for state in states):
         click.echo("\nSome services are not running; steer start starts them.", err=True)

@@ -447,7 +447,10 @@ def down(ctx: click.Context, name: str) -> None:
 @name_option
 @click.pass_context
 def status(ctx: click.Context, name: str) -> None:
-    """Show the services of a local cluster, or of this computer in a larger one, with their states and logs."""
+    """Show the services of a local cluster, or of this computer in a larger one, with their states and logs.
+
+    Alarms of the store, such as a full disk, follow. The exit code is 1 if a service is down or there is an alarm.
+    """
     from host.commands.status import show_services
     from lab import state_file
     from lab.layout import Lab

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing_extensions import override
 
 from host.machine import Machine
+from host.membership.store_alarms import read_alarms
 from host.progress import Progress
 from host.services import supervisor
 from host.subprocesses import CommandFailed
@@ -85,7 +86,12 @@ class NetnsDriver(LocalDriver):
                 log = str(machine.logs / f"{state.name}.log")
                 rows.append([machine.name, str(machine.address), state.name, state.state, since, log])
         headings = ["MACHINE", "ADDRESS", "SERVICE", "STATE", "FOR", "LOG"]
-        return Status(printers.format_table(headings, rows), healthy)
+        alarms = self._store_alarms()
+        return Status("\n\n".join([printers.format_table(headings, rows), *alarms]), healthy and not alarms)
+
+    def _store_alarms(self) -> list[str]:
+        inside = ("nsenter", f"--net={network.NAMESPACES / self._lab.control.namespace}")
+        return read_alarms((str(control.address) for control in self._lab.controls), self._lab.pki, inside)
 
     @override
     def command(self, machine: str, words: Sequence[str], *, has_terminal: bool = False) -> list[str]:
