@@ -49,6 +49,7 @@ is_provided() {
     e2fsprogs) has_programs mkfs.ext4 ;;
     etcd-client) has_programs etcdctl ;;
     etcd-server) has_programs etcd ;;
+    fdisk) has_programs sfdisk ;;
     fonts-dejavu-core) has_any_file /usr/share/fonts/*/dejavu/DejaVuSans.ttf /usr/share/fonts/*/DejaVuSans.ttf ;;
     iproute2) has_programs ip ;;
     iptables) has_programs iptables-restore ;;

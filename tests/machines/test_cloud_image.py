@@ -11,27 +11,33 @@ from tests.machines.virtual_lab import IMAGES, virtual_lab
 
 pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.mark.timeout(7200)]
 
-# In the mounted image: a boot loader, and the registries of the simulated network. `$1` is the CA of that for images.
+# In the mounted root: GRUB, and the registries of the simulated network. `$1` is the CA of the one for images.
 FINISH = f"""
-echo 'default /vmlinuz initrd=/initrd.img root=/dev/vda ro console=ttyS0 quiet' >/boot/extlinux.conf
-extlinux --install /boot
+printf 'linux /vmlinuz root=/dev/vda1 ro console=ttyS0 quiet\\ninitrd /initrd.img\\nboot\\n' >/boot/lab.cfg
+grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -c /boot/lab.cfg -o /boot/core.img biosdisk part_msdos ext2 linux
+sed -i s,/dev/vda,/dev/vda1, /etc/fstab
 printf '%s' "$1" | tee /usr/local/share/ca-certificates/internet.crt >>/etc/ssl/certs/ca-certificates.crt
 {mirror.settings(ADDRESS)}
 """
-MOUNTED = """
-mount -o loop "$1" /mnt
-mount --rbind /dev /mnt/dev
-mount --rbind /sys /mnt/sys
-mount -t proc proc /mnt/proc
+# Makes the disk `$1` from the file system `$1.root`: a boot sector, the rest of GRUB, and a partition at 1 MiB.
+ASSEMBLE = """
+mount -o loop "$1.root" /mnt
 chroot /mnt sh -ec "$2" finish "$3"
-sync -f /mnt
+cat /mnt/usr/lib/grub/i386-pc/boot.img /mnt/boot/core.img >"$1.boot"
+truncate --size 1M "$1.boot"
+umount /mnt
+dd if="$1.root" of="$1" bs=1M seek=1 conv=sparse
+echo 'start=2048, type=83, bootable' | sfdisk --quiet "$1"
+dd if="$1.boot" of="$1" bs=440 count=1 conv=notrunc
+dd if="$1.boot" of="$1" bs=512 skip=1 seek=1 conv=notrunc
+rm "$1.root" "$1.boot"
 """
 
 
 def write_cloud_image(file, authority):
-    base = images.debian(IMAGES, ["cloud-init", "extlinux", "netplan.io"], "", Progress())
-    run("qemu-img", "convert", "-O", "raw", base.disk, file)
-    run("unshare", "--mount", "sh", "-ec", MOUNTED, "mounted", file, FINISH, authority.read_text())
+    base = images.debian(IMAGES, ["cloud-guest-utils", "cloud-init", "grub-pc-bin", "netplan.io"], "", Progress())
+    run("qemu-img", "convert", "-O", "raw", base.disk, f"{file}.root")
+    run("unshare", "--mount", "sh", "-ec", ASSEMBLE, "assemble", file, FINISH, authority.read_text())
 
 
 def test_machines_from_a_cloud_image_become_a_cluster_that_pulls_images():
