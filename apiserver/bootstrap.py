@@ -116,6 +116,7 @@ class Apiserver:
         discovered = strategies.discover(settings.ranges.families)
         self.registries = {kind.service: Registry(kind, strategy, deps) for kind, strategy in discovered}
         self._caches = {registry.resource: registry.cache for registry in self.registries.values()}
+        self._deletions = deps.deletions
         deps.autoscalers.use(self.registries[autoscalers.SERVICE].select)
         authorizer = authorization.authorizer(self.registries)
         accounts = _account_tokens(settings.tokens, self.registries, clock, deps.new_uid)
@@ -236,6 +237,8 @@ class Apiserver:
             self._tasks.append(asyncio.create_task(encrypting, name="encryption"))
         self._tasks.append(asyncio.create_task(self._open_streams.run(), name="open streams"))
         self._tasks.append(asyncio.create_task(self._custom.run(), name="custom resources"))
+        recording = self._deletions.run(self.registries["steersman.core.v1.Events"].create)
+        self._tasks.append(asyncio.create_task(recording, name="deletion events"))
         self._tasks.append(asyncio.create_task(self._renew_lease(), name="lease"))
         self._tasks.append(asyncio.create_task(self._become_ready(), name="become ready"))
 

@@ -99,7 +99,7 @@ class ApiserverSettings:
     advertise_address: str = ""
     advertise_port: int = 6443
     not_ready_toleration_s: int = 300
-    unreachable_toleration_s: int = 0
+    unreachable_toleration_s: int = 300
     compaction_interval_s: float = 300.0
     tokens: TokenSettings = field(default_factory=TokenSettings)
     encryption: Path | None = None

@@ -107,9 +107,9 @@ def _add_cluster(made: ArgumentParser) -> None:
     group.add_argument(
         "--default-unreachable-toleration-seconds",
         type=int,
-        default=0,
+        default=300,
         metavar="S",
-        help="how long pods stay on a node after it was found unreachable, unless they have their own toleration",
+        help="how long pods stay on a node that is unreachable, unless they are fenced or have their own toleration",
     )
     flags.add_heartbeat_flag(group)
     group.add_argument(

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from steersman.core.v1 import Pod
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
+from steersman.rules.conditions import is_terminating
 
 from apiserver import errors
 from apiserver.admission.plugin import DELETE, WriteAttributes
@@ -51,11 +53,18 @@ class ObjectDeleter:
             removed = await steps.remove(stored, obj, write_options, write.warnings)
             if isinstance(removed, KeyChanged):
                 raise removed
+            if not write_options.dry_run:
+                self._record(user, obj)
             return removed
         if marked == obj or write_options.dry_run:
             return WriteResult(marked, stored.revision, write.warnings)
         revision = await steps.storage.update(stored.key, steps.encode(marked), revision=stored.revision)
+        self._record(user, obj)
         return WriteResult(marked, revision, write.warnings)
+
+    def _record(self, user: User, obj: Any) -> None:
+        if isinstance(obj, Pod) and not is_terminating(obj):
+            self._steps.deps.deletions.record(user, obj, self._steps.now())
 
     def check_preconditions(self, obj: Any, revision: int, options: DeleteOptions) -> None:
         """Check that an object has the uid and the resource version that the options require.

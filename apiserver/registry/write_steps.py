@@ -17,6 +17,7 @@ from apiserver import errors
 from apiserver.admission.chain import AdmissionChain
 from apiserver.admission.plugin import WriteGuard
 from apiserver.apply import managers
+from apiserver.deletion_events import DeletionEvents
 from apiserver.registry import allocation
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.autoscalers import Autoscalers
@@ -46,6 +47,7 @@ class RegistryDeps:
     freshness: RevisionReader
     admission: AdmissionChain = field(default_factory=AdmissionChain)
     autoscalers: Autoscalers = field(default_factory=Autoscalers)
+    deletions: DeletionEvents = field(default_factory=DeletionEvents)
 
 
 @dataclass

@@ -8,10 +8,10 @@ from steersman.clock import to_timestamp
 from steersman.cloud.v1.cloud_provider_pb2 import INSTANCE_STATE_RUNNING, INSTANCE_STATE_SHUT_DOWN, Instance
 from steersman.core.v1.node_pb2 import Node, NodeAddress, Taint
 from steersman.rules.conditions import is_ready
+from steersman.rules.failover import OUT_OF_SERVICE
 from steersman.rules.tolerations import UNINITIALIZED
 
 from controllers.node.zones import REGION, ZONE
-from controllers.pod_gc.plan import OUT_OF_SERVICE
 
 SHUT_DOWN = "node.cloudprovider.kubernetes.io/shutdown"
 INSTANCE_TYPE = "node.kubernetes.io/instance-type"

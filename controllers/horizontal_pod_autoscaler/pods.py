@@ -11,6 +11,7 @@ from typing import Any
 from steersman import quantity
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import condition
+from steersman.rules.failover import is_replaceable
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Sample
 
@@ -46,13 +47,13 @@ class CountedPods:
 def group(
     pods: Iterable[Any], samples: Mapping[str, Sample], readiness: Readiness, now: datetime, *, cpu: bool
 ) -> CountedPods:
-    """Group the pods that have not failed and are not terminating; for metrics other than CPU usage all are ready."""
+    """Group the pods that are not failed, terminating or replaced; for metrics other than CPU usage all are ready."""
     measured: list[str] = []
     unready: list[str] = []
     missing: list[str] = []
     for pod in pods:
         name = pod.metadata.name
-        if pod.metadata.HasField("deletion_timestamp") or pod.status.phase == "Failed":
+        if pod.metadata.HasField("deletion_timestamp") or pod.status.phase == "Failed" or is_replaceable(pod):
             continue
         if pod.status.phase in ("Pending", ""):
             unready.append(name)

@@ -3,37 +3,36 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
 
 import structlog
 from steersman import errors
-from steersman.clock import from_timestamp, to_timestamp
 from steersman.controller.controller import Result
 from steersman.controller.indexes import BY_NODE, node_of
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
+from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules import heartbeats
-from steersman.rules.conditions import condition, is_active, is_terminating, set_condition
+from steersman.rules import failover, heartbeats
+from steersman.rules.conditions import condition, is_terminating
 from steersman.rules.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
+from steersman.rules.persistent_volumes import claims_in
 
-from controllers.node import ipam, lifecycle, zones
+from controllers.node import ipam, lifecycle, pod_conditions, zones
 from controllers.node.heartbeats import HeartbeatMonitor
 from controllers.node.ipam import PodNetwork
 from controllers.node.lifecycle import Evictions
+from controllers.node.taint_eviction import CATCH_UP_S, TaintEviction
 from controllers.node.zones import EvictionRates
 
 log = structlog.get_logger(__name__)
 
 MANAGER = "node-controller"
 LEASES = "kube-node-lease"
-# Time for the informers to catch up.
-CATCH_UP_S = 0.5
 
 
 @dataclass(frozen=True)
@@ -68,14 +67,14 @@ class NodeController:
         self._nodes = manager.informer(Node)
         self._leases = manager.informer(Lease)
         self._pods = manager.informer(Pod)
+        self._claims = manager.informer(PersistentVolumeClaim)
         self._settings = settings
         self._heartbeats = HeartbeatMonitor(
             lease_grace_s=settings.monitor_grace_s,
             lost_grace_s=settings.lost_grace_s,
             interval_s=settings.heartbeat_interval_s,
         )
-        # Time at which each node's taints were first observed, on the monotonic clock.
-        self._tainted: dict[str, dict[bytes, float]] = {}
+        self._eviction = TaintEviction(manager, MANAGER, self._has_unseen_news)
         # Time at which the last eviction started, by zone.
         self._evicted_at_s: dict[str, float] = {}
         self._zones: tuple[float, Mapping[str, float]] = (float("-inf"), {})
@@ -133,7 +132,7 @@ class NodeController:
             # The pod garbage collector deletes the pods of missing nodes.
             self._heartbeats.forget(name)
             self._given.pop(name, None)
-            self._tainted.pop(name, None)
+            self._eviction.forget(name)
             return None
         if not node.spec.pod_cidr:
             await self._give_ranges(node)
@@ -152,8 +151,9 @@ class NodeController:
                 self._recorder.event(node, "Normal", "NodeNotReady", f"Node {name} status is now: NodeNotReady")
                 log.warning("node is unreachable", node=name)
         node = await self._taint(node)
-        await self._mark_pods(node)
-        next_s = min(await self._evict(node), await self._remove_fenced(node))
+        next_s = await self._mark_pods(node)
+        next_s = min(next_s, await self._eviction.evict(node, self._pods.shared.by_index(BY_NODE, name)))
+        next_s = min(next_s, await self._remove_fenced(node))
         if remaining_s > 0:
             next_s = min(next_s, remaining_s + 0.01)
         return Result(requeue_after_s=min(self._settings.monitor_period_s, next_s))
@@ -244,38 +244,30 @@ class NodeController:
             self._evicted_at_s[zones.zone_of(written)] = self._clock.monotonic()
         return written
 
-    def _taint_ages(self, node: Node) -> Callable[[Any], float]:
-        """Return the age of a taint, measured with the monotonic clock since it was first observed."""
-        now, now_s = self._clock.now(), self._clock.monotonic()
-        known = self._tainted.get(node.metadata.name, {})
-        since: dict[bytes, float] = {}
-        for taint in node.spec.taints:
-            if taint.HasField("time_added"):
-                which = taint.SerializeToString(deterministic=True)
-                age_s = max(0.0, (now - from_timestamp(taint.time_added)).total_seconds())
-                since[which] = known.get(which, now_s - age_s)
-        self._tainted[node.metadata.name] = since
-        return lambda taint: now_s - since[taint.SerializeToString(deterministic=True)]
+    def _may_replace(self, node: Node) -> bool:
+        """Return whether the pods of an unreachable node may get replacements; these need not wait for their turn."""
+        rate = self._evictions_per_s().get(zones.zone_of(node), 0.0)
+        return lifecycle.is_evicting(node) or 0 < self._settings.eviction.normal_per_s <= rate
 
-    async def _mark_pods(self, node: Node) -> None:
-        """Mark the pods of an unreachable node as not ready, so that Services do not use them."""
+    async def _mark_pods(self, node: Node) -> float:
+        """Tell the pods of a node that it is unreachable, or has returned; return the seconds until the next try."""
         ready = condition(node, "Ready")
-        if ready is None or ready.status != "Unknown":
-            return
+        is_unreachable = ready is not None and ready.status == "Unknown"
+        may_replace = is_unreachable and self._may_replace(node)
+        next_s = float("inf")
         for pod in self._pods.shared.by_index(BY_NODE, node.metadata.name):
-            known = condition(pod, "Ready")
-            if known is None or known.status != "True":
-                continue
-            changed = Pod()
-            changed.CopyFrom(pod)
-            mark = next(c for c in changed.status.conditions if c.type == "Ready")
-            mark.status = "False"
-            mark.reason = "NodeNotReady"
-            mark.last_transition_time.CopyFrom(to_timestamp(self._clock.now(), whole_seconds=True))
+            if is_unreachable:
+                known = (self._claims.get(Key(pod.metadata.namespace, name)) for name in claims_in(pod))
+                claims = failover.exclusive_claims(pod, [claim for claim in known if claim is not None])
+                changed = pod_conditions.while_unreachable(pod, claims, self._clock.now(), may_replace=may_replace)
+            else:
+                changed = pod_conditions.after_return(pod, self._clock.now())
             try:
-                await self._api.pods.update_status(changed, field_manager=MANAGER)
+                if changed is not None:
+                    await self._api.pods.update_status(changed, field_manager=MANAGER)
             except (errors.NotFound, errors.Conflict):
-                continue
+                next_s = CATCH_UP_S
+        return next_s
 
     async def _remove_fenced(self, node: Node) -> float:
         """Remove the terminating pods that their lost node has stopped by itself; return the seconds until then."""
@@ -299,38 +291,3 @@ class NodeController:
                     metadata.name, namespace=metadata.namespace, uid=metadata.uid, grace_period_s=0
                 )
         return self._settings.monitor_period_s
-
-    async def _mark_disrupted(self, pod: Pod) -> None:
-        """Set the condition DisruptionTarget: a Job's failure policy may ignore such failures."""
-        now = self._clock.now()
-
-        def change(found: Pod) -> None:
-            text = "the pod does not tolerate a taint of its node"
-            set_condition(found.status, "DisruptionTarget", "True", "DeletionByTaintManager", text, now)
-
-        metadata = pod.metadata
-        await self._api.pods.modify(
-            metadata.name, change, namespace=metadata.namespace, status=True, field_manager=MANAGER
-        )
-
-    async def _evict(self, node: Node) -> float:
-        """Delete the pods whose toleration has expired; return the seconds until the next expiry."""
-        age_s = self._taint_ages(node)
-        pods = [pod for pod in self._pods.shared.by_index(BY_NODE, node.metadata.name) if is_active(pod)]
-        times = [(pod, lifecycle.evict_in_s(pod, node.spec.taints, age_s)) for pod in pods]
-        next_s = min([self._settings.monitor_period_s, *(due_s + 0.01 for _, due_s in times if due_s)])
-        due = [pod for pod, due_s in times if due_s == 0]
-        is_unreachable = any(taint.key == lifecycle.UNREACHABLE for taint in node.spec.taints)
-        # A toleration may have run out while this controller could not hear the node's return.
-        if due and is_unreachable and await self._has_unseen_news(node.metadata.name):
-            others = [taint for taint in node.spec.taints if taint.key != lifecycle.UNREACHABLE]
-            due, next_s = [pod for pod in due if lifecycle.evict_in_s(pod, others, age_s) == 0], CATCH_UP_S
-        for pod in due:
-            key = f"{pod.metadata.namespace}/{pod.metadata.name}"
-            self._recorder.event(pod, "Normal", "TaintManagerEviction", f"Marking for deletion Pod {key}")
-            try:
-                await self._mark_disrupted(pod)
-                await self._api.pods.delete(pod.metadata.name, namespace=pod.metadata.namespace, uid=pod.metadata.uid)
-            except (errors.NotFound, errors.Conflict):
-                continue
-        return next_s

@@ -11,10 +11,10 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.clock import to_timestamp
 from steersman.core.v1.node_pb2 import Node, NodeStatus, Taint
 from steersman.rules.conditions import condition
+from steersman.rules.failover import NOT_READY, OUT_OF_SERVICE, UNREACHABLE, effective_tolerations
 from steersman.rules.heartbeats import AGENT_STOPPED
-from steersman.rules.tolerations import tolerates
+from steersman.rules.tolerations import toleration_s
 
-NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 _PRESSURE = {
     "MemoryPressure": "node.kubernetes.io/memory-pressure",
     "DiskPressure": "node.kubernetes.io/disk-pressure",
@@ -110,14 +110,20 @@ def evict_in_s(pod: Any, node_taints: Sequence[Any], age_s: Callable[[Any], floa
     for taint in node_taints:
         if taint.effect != "NoExecute":
             continue
-        matching = [t for t in pod.spec.tolerations if tolerates(t, taint)]
-        if not matching:
+        limit_s = toleration_s(effective_tolerations(pod), taint)
+        if limit_s == 0:
             due.append(0.0)
-            continue
-        if not taint.HasField("time_added"):
-            # The taint has no timeAdded yet. The next sync of the node sets it.
-            continue
-        limits = [t.toleration_seconds for t in matching if t.HasField("toleration_seconds")]
-        if len(limits) == len(matching):
-            due.append(max(0.0, max(0, min(limits)) - age_s(taint)))
+        # Without timeAdded, the next sync of the node sets it.
+        elif limit_s is not None and taint.HasField("time_added"):
+            due.append(max(0.0, limit_s - age_s(taint)))
     return min(due) if due else None
+
+
+def eviction_cause(node: Node, taint: Taint, age_s: float) -> str:
+    """Return the reason, for people, why a taint evicts a pod."""
+    state = {UNREACHABLE: "unreachable", NOT_READY: "not ready"}.get(taint.key)
+    if state is not None:
+        return f"node {node.metadata.name} was {state} for {age_s:.0f} s, which is as long as the pod tolerates"
+    if taint.key == OUT_OF_SERVICE:
+        return f"node {node.metadata.name} is off (taint {taint.key})"
+    return f"the pod does not tolerate the taint {taint.key} of node {node.metadata.name}"

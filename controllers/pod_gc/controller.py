@@ -46,6 +46,7 @@ class PodGarbageCollector:
 
     def __init__(self, manager: Manager, settings: PodGCSettings) -> None:
         self._api = manager.api
+        self._recorder = manager.recorder
         self._clock = manager.clock
         self._pods = manager.informer(Pod)
         self._nodes = manager.informer(Node)
@@ -116,6 +117,8 @@ class PodGarbageCollector:
             await self._api.pods.delete(metadata.name, namespace=metadata.namespace, uid=metadata.uid, grace_period_s=0)
         except (errors.NotFound, errors.Conflict):
             return
+        if not is_terminating(removal.pod):
+            self._recorder.event(removal.pod, "Normal", "DeletedByPodGC", removal.reason)
 
     async def _fail(self, removal: Removal) -> None:
         changed = Pod()

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from steersman.rules.conditions import FINISHED, is_ready
+from steersman.rules.failover import OUT_OF_SERVICE
 
 EVICTED = "Evicted"
-OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 
 
 @dataclass(frozen=True)

@@ -14,6 +14,7 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
 from steersman.resource import ResourceClient
 from steersman.rules.conditions import is_active
+from steersman.rules.failover import REPLACES
 
 from controllers.ownership.owned_objects import OwnedObjects
 from controllers.ownership.template import pod_from
@@ -40,8 +41,10 @@ class ReplicaSetController:
         decided = planning.plan(replica_set, pods, self._clock.now())
         failure: errors.ApiError | None = None
         try:
-            template = replica_set.spec.template
-            await self._pods.create(replica_set, [pod_from(template, key.name) for _ in range(decided.create)])
+            created = [pod_from(replica_set.spec.template, key.name) for _ in range(decided.create)]
+            for pod, group in zip(created, decided.replaces, strict=False):
+                pod.metadata.annotations[REPLACES] = group
+            await self._pods.create(replica_set, created)
             await self._pods.delete(replica_set, decided.delete)
         except (errors.Unavailable, errors.DeadlineExceeded):
             raise

@@ -7,12 +7,15 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from steersman.apps.v1.replica_set_pb2 import ReplicaSetStatus
+from steersman.apps.v1.replica_set_pb2 import ReplicaSet, ReplicaSetStatus
 from steersman.clock import from_timestamp
+from steersman.core.v1 import Pod, ReplicationController
 from steersman.rules.conditions import is_active, is_available, is_ready, seconds_until_available
+from steersman.rules.failover import asks_to_wait, is_replaceable
 
 from controllers.ownership.creation_failure import TOO_MANY_PENDING, limit_pending, set_replica_failure
-from controllers.ownership.deletion_rank import rank_for_deletion
+from controllers.replica_set import replacements
+from controllers.replica_set.replacements import Surplus
 
 # Maximum number of pods created or deleted in one round.
 BURST = 500
@@ -33,12 +36,14 @@ class ReplicaSetPlan:
         delete: pods to delete.
         look_again_s: seconds after which the plan changes without an event; None: never.
         held_back: why missing pods are not created; empty: they are.
+        replaces: for the first of the new pods, the groups that they join as replacements (`replacements.py`).
     """
 
     create: int = 0
     delete: Sequence[Any] = ()
     look_again_s: float | None = None
     held_back: str = ""
+    replaces: Sequence[str] = ()
 
 
 def plan(replica_set: Any, pods: Sequence[Any], now: datetime) -> ReplicaSetPlan:
@@ -51,18 +56,32 @@ def plan(replica_set: Any, pods: Sequence[Any], now: datetime) -> ReplicaSetPlan
     """
     if replica_set.metadata.HasField("deletion_timestamp"):
         return ReplicaSetPlan()
-    active = [pod for pod in pods if is_active(pod)]
+    active, absent = _present_and_absent(replica_set, pods)
     missing = replica_set.spec.replicas - len(active)
     delay_s = _delay_s(pods, replica_set.spec.replicas, now) if missing > 0 else 0.0
     if delay_s > 0:
         return ReplicaSetPlan(look_again_s=delay_s)
     create, held_back = limit_pending(missing, active, PENDING_MAX)
+    min_ready_s = replica_set.spec.min_ready_seconds
+    extra = replacements.surplus(active, replica_set.spec.replicas, min_ready_s, now) if missing < 0 else Surplus()
     return ReplicaSetPlan(
         create=min(create, BURST),
-        delete=rank_for_deletion(active)[: min(-missing, BURST)] if missing < 0 else (),
-        look_again_s=seconds_until_available(active, replica_set.spec.min_ready_seconds, now),
+        delete=extra.delete[:BURST],
+        look_again_s=min(filter(None, (seconds_until_available(active, min_ready_s, now), extra.wait_s)), default=None),
         held_back=held_back,
+        replaces=replacements.groups_to_fill(absent, active) if absent else (),
     )
+
+
+def _present_and_absent(
+    replica_set: ReplicaSet | ReplicationController, pods: Sequence[Pod]
+) -> tuple[list[Pod], list[Pod]]:
+    """Split the active pods. Absent ones are on unreachable nodes, and stay without counting while any is desired."""
+    active = [pod for pod in pods if is_active(pod)]
+    if not replica_set.spec.replicas or asks_to_wait(replica_set.spec.template.spec):
+        return active, []
+    absent = [pod for pod in active if is_replaceable(pod)]
+    return [pod for pod in active if not is_replaceable(pod)] if absent else active, absent
 
 
 def _delay_s(pods: Sequence[Any], replicas: int, now: datetime) -> float:
@@ -90,7 +109,7 @@ def status(replica_set: Any, pods: Sequence[Any], failure: str, now: datetime, *
         now: current time.
         held_back: from the plan.
     """
-    active = [pod for pod in pods if is_active(pod)]
+    active, _ = _present_and_absent(replica_set, pods)
     template = replica_set.spec.template.metadata.labels
     result = type(replica_set.status)(
         replicas=len(active),

@@ -17,11 +17,10 @@ from typing import Any
 
 from steersman.rules.conditions import condition, is_terminating
 from steersman.rules.csi_volumes import attachment_name, unique_name
+from steersman.rules.failover import OUT_OF_SERVICE, SHARED_ACCESS_MODES
 from steersman.rules.heartbeats import FAILOVER, FENCED, is_fenced
 
-from controllers.pod_gc.plan import OUT_OF_SERVICE, is_out_of_service
-
-_SHARED = frozenset({"ReadWriteMany", "ReadOnlyMany"})
+from controllers.pod_gc.plan import is_out_of_service
 
 
 @dataclass(frozen=True)
@@ -87,7 +86,7 @@ def plan(volume: Any, pods: Sequence[Any], attachments: Sequence[Any], nodes: Ma
         elif not is_terminating(each) and may_detach(each, nodes.get(each.spec.node_name), volume):
             actions.append(Detach(each.metadata.name))
     attached = {each.spec.node_name for each in attachments}
-    is_shared = bool(_SHARED & {*volume.spec.access_modes})
+    is_shared = bool(SHARED_ACCESS_MODES & {*volume.spec.access_modes})
     for node, using in users.items():
         if node in attached or node not in nodes:
             continue

@@ -17,6 +17,7 @@ from steer.errors import CommandError, report_errors
 
 if TYPE_CHECKING:
     from host.progress import Progress
+    from lab.drivers.driver import Driver
     from lab.drivers.netns import NetnsDriver
     from lab.layout import Lab
     from lab.state_file import LabSettings
@@ -500,11 +501,24 @@ _machine_argument = click.argument("machine", metavar="MACHINE")
 @name_option
 @click.pass_context
 def stop(ctx: click.Context, machine: str, name: str) -> None:
-    """Stop a machine with all its processes. Its files stay."""
+    """Stop a machine with all its processes. Its files stay; pods that will not come back are named."""
     from host.progress import Progress
 
-    with explained(), Progress().step(f"stopping {machine}"):
-        driver_of(ctx, name).stop([machine])
+    with explained():
+        driver = driver_of(ctx, name)
+        with warning_of_lost_pods(ctx, driver, [machine]), Progress().step(f"stopping {machine}"):
+            driver.stop([machine])
+
+
+@contextmanager
+def warning_of_lost_pods(ctx: click.Context, driver: Driver, machines: list[str]) -> Iterator[None]:
+    """Name the pods that suffer from a block that switches machines off, if it succeeds."""
+    from lab import lost_pods
+
+    lines = lost_pods.warnings(driver, machines, config_path(ctx))
+    yield
+    for line in lines:
+        click.echo(line, err=True)
 
 
 @node.command(epilog="\b\nExamples:\n  steer node start n2")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import config_path, explained
+from lab.commands.cluster import config_path, explained, warning_of_lost_pods
 
 if TYPE_CHECKING:
     from lab.drivers.description import Description
@@ -308,7 +308,7 @@ def stop(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
     with explained():
         driver = _driver(ctx, lab)
         chosen = _chosen(driver, machines)
-        with Progress().step(f"stopping {', '.join(chosen)}"):
+        with warning_of_lost_pods(ctx, driver, chosen), Progress().step(f"stopping {', '.join(chosen)}"):
             driver.stop(chosen)
 
 
@@ -334,7 +334,9 @@ def cut(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
     """Cut the power of machines, or of all. steer lab start switches them on again."""
     with explained():
         driver = _driver(ctx, lab)
-        driver.cut(_chosen(driver, machines))
+        chosen = _chosen(driver, machines)
+        with warning_of_lost_pods(ctx, driver, chosen):
+            driver.cut(chosen)
 
 
 @lab.command(epilog="\b\nExamples:\n  steer lab pause shop n2\n  steer lab pause shop         all machines")

@@ -1,4 +1,4 @@
-"""Failover: the pods of a node without power run elsewhere, and a node that only stalls keeps its own."""
+"""Failover: the pods of a node without power run elsewhere, and a node that stalls or is cut off keeps its own."""
 
 from __future__ import annotations
 
@@ -9,13 +9,32 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.cluster import EXAMPLE, World, cut_power, is_ready, processes_of_pod, world
+from tests.e2e.cluster import EXAMPLE, World, is_ready, processes_of_pod, world
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 
 # Longer than the stalls of busy machines, shorter than it takes to give up a node.
 STALL_S = 8
+BARE = """
+apiVersion: v1
+kind: Pod
+metadata: {name: bare}
+spec:
+  nodeName: n3
+  volumes: [{name: data, emptyDir: {}}]
+  containers:
+  - name: main
+    image: steersman.local/busybox:1
+    command: [sh, -c, "echo started >>/data/starts; exec sleep 1000000"]
+    volumeMounts: [{name: data, mountPath: /data}]
+"""
+
+
+def container_ids(made: World) -> set[str]:
+    return {
+        each.get("containerID") for pod in made.items("pods") for each in pod["status"].get("containerStatuses", ())
+    }
 
 
 def ready_nodes(made: World) -> set[str]:
@@ -24,7 +43,7 @@ def ready_nodes(made: World) -> set[str]:
     return {pod["spec"]["nodeName"] for pod in pods if is_ready(pod)} if len(pods) == 3 else set()
 
 
-def test_pods_move_from_a_node_without_power_and_stay_on_one_that_stalls() -> None:
+def test_pods_move_from_a_node_without_power_and_stay_on_one_that_stalls_or_is_cut_off() -> None:
     with world(nodes=3) as made:
         made.up("--nodes", "3")
         made.steer("apply", "-f", str(EXAMPLE))
@@ -40,8 +59,19 @@ def test_pods_move_from_a_node_without_power_and_stay_on_one_that_stalls() -> No
         assert {c["type"]: c["status"] for c in node["status"]["conditions"]}["Ready"] == "True"
         assert {pod["metadata"]["uid"] for pod in made.pods()} == before
 
-        cut_power(made, made.lab.nodes[2])
+        made.steer("apply", "-f", "-", stdin=BARE)
+        made.steer("wait", "pod/bare", "--for", "condition=Ready", "--timeout", "60s")
+        containers = container_ids(made)
+        made.steer("lab", "partition", made.name, "n3")
         eventually_sync(lambda: ready_nodes(made) == {"n1", "n2"}, 60)
+        made.steer("lab", "heal", made.name)
+        eventually_sync(lambda: ready_nodes(made) == {"n1", "n2", "n3"} and container_ids(made) == containers, 90)
+        made.steer("wait", "pod/bare", "--for", "condition=Ready", "--timeout", "60s")
+        assert made.steer("exec", "bare", "--", "cat", "/data/starts") == "started\n"
+
+        assert "will not come back" in made.run("lab", "cut", made.name, "n3").err
+        eventually_sync(lambda: ready_nodes(made) == {"n1", "n2"}, 60)
+        eventually_sync(lambda: "node n3 is off" in made.run("why", "pod/bare").out, 60)
 
 
 FENCED = """

@@ -16,9 +16,13 @@ CONTRADICTED = {
         ),
     },
     "33aeb180:docs/sdk/testing.md": {
-        # No pod is evicted while all nodes are unreachable. Else it is after ten seconds.
+        # No pod is evicted while all nodes are unreachable.
         "silent_at = plane": 'await plane.node("n2")\n        silent_at = plane',
-        "noticed after 45 s\ngiven up after 6 minutes": "noticed after 10 s\ngiven up after 0 minutes",
+        "noticed after 45 s\ngiven up after 6 minutes": "noticed after 10 s\ngiven up after 5 minutes",
+    },
+    "fe2eb58f:docs/sdk/testing.md": {
+        # Pods tolerate an unreachable node for 300 s.
+        "given up after 10 s": "given up after 310 s",
     },
     "33aeb180:docs/sdk/watching.md": {
         "waited 0.1 s for pod/once to be there; there is no such object": (

@@ -2,31 +2,42 @@
 
 from __future__ import annotations
 
-from steersman.core.v1 import Toleration
+from steersman.core.v1 import Pod
+from steersman.rules import failover
+from steersman.rules.failover import IMMEDIATE_EVICTION, NOT_READY, UNREACHABLE, default_toleration
+from steersman.rules.heartbeats import is_fenced
 from typing_extensions import override
 
-from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
-
-NOT_READY = "node.kubernetes.io/not-ready"
-UNREACHABLE = "node.kubernetes.io/unreachable"
+from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 
 
 class DefaultTolerationSeconds(AdmissionPlugin):
-    """Adds tolerations for both taints to pods without their own."""
+    """Adds tolerations for both taints to new pods without their own."""
 
     resources = ("pods",)
-    operations = (CREATE,)
+    operations = (CREATE, UPDATE)
 
     def __init__(self, not_ready_s: int, unreachable_s: int) -> None:
-        self._tolerations = {
-            key: Toleration(key=key, operator="Exists", effect="NoExecute", toleration_seconds=seconds)
-            for key, seconds in ((NOT_READY, not_ready_s), (UNREACHABLE, unreachable_s))
-        }
+        not_ready = default_toleration(NOT_READY, not_ready_s)
+        self._defaults = (not_ready, default_toleration(UNREACHABLE, unreachable_s))
+        # A fenced pod is stopped by its node within seconds, so waiting would save nothing.
+        self._defaults_of_fenced = (not_ready, default_toleration(UNREACHABLE, 0))
 
     @override
     async def admit(self, write: WriteAttributes) -> None:
-        tolerations = write.obj.spec.tolerations
+        pod: Pod = write.obj
+        if write.old is None:
+            self._add_defaults(pod)
+        if failover.seems_to_have_former_default(pod) and not _has_former_default(write.old):
+            pod.metadata.annotations[IMMEDIATE_EVICTION] = "true"
+
+    def _add_defaults(self, pod: Pod) -> None:
+        tolerations = pod.spec.tolerations
         own = {each.key for each in tolerations if each.effect in ("", "NoExecute")} if tolerations else ()
-        for key, toleration in self._tolerations.items():
-            if key not in own and "" not in own:
+        for toleration in self._defaults_of_fenced if is_fenced(pod) else self._defaults:
+            if toleration.key not in own and "" not in own:
                 tolerations.append(toleration)
+
+
+def _has_former_default(stored: Pod | None) -> bool:
+    return stored is not None and failover.effective_tolerations(stored) != list(stored.spec.tolerations)

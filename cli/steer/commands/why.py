@@ -10,6 +10,7 @@ import click
 
 from steer.args import session
 from steer.args.params import Command
+from steer.errors import NOT_FOUND
 from steer.output import color, printers
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 EPILOG = """\b
 Examples:
-  steer why pod/web-6n-x2x        pending, restarting, not ready, stuck terminating
+  steer why pod/web-6n-x2x        pending, restarting, not ready, stuck terminating, deleted
   steer why deploy/web            problems of its pods
   steer why service/web           missing endpoints, selectors, ports
   steer why hpa/web               the calculation of its replicas
@@ -43,10 +44,16 @@ Examples:
 def command(
     ctx: click.Context, what: tuple[str, ...], namespace: str | None, scheduler: str | None, fmt: str | None
 ) -> None:
-    """Explain why objects are pending, failing or not ready, and suggest what to do."""
+    """Explain why objects are pending, failing or not ready, and suggest what to do.
+
+    For a pod that was deleted within the last hour, say who deleted it and why; the exit code is then 4.
+    """
+    missing: list[str | None] = []
 
     async def work(api: Api) -> None:
-        from steer.why.fact_reader import gather
+        from steersman import errors
+
+        from steer.why.fact_reader import explain_deleted_pod, gather
         from steer.why.registry import diagnose
 
         named = session.parse_names(what)
@@ -57,7 +64,16 @@ def command(
         channel = _channel(ctx, namespace, address) if address else None
         try:
             for item in named:
-                obj: Any = await api.resource(item.kind).get(item.name or "", namespace=api.namespace)
+                try:
+                    obj: Any = await api.resource(item.kind).get(item.name or "", namespace=api.namespace)
+                except errors.NotFound:
+                    is_pod = item.kind.kind == "Pod"
+                    deleted = await explain_deleted_pod(api, item.name or "", datetime.now(UTC)) if is_pod else None
+                    if deleted is None:
+                        raise
+                    diagnoses.append(deleted)
+                    missing.append(item.name)
+                    continue
                 facts = await gather(api, item.kind, obj, datetime.now(UTC), channel)
                 diagnoses.append(diagnose(item.kind.kind, facts))
         finally:
@@ -72,6 +88,8 @@ def command(
             )
 
     session.run(ctx, namespace, work)
+    if missing:
+        ctx.exit(NOT_FOUND)
 
 
 def _channel(ctx: click.Context, namespace: str | None, address: str) -> Any:

@@ -9,6 +9,7 @@ from steersman.rules.conditions import condition
 from steersman.rules.persistent_volumes import DEFAULT_CLASS, SELECTED_NODE, claims_in
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, format_event, join_names, newest
+from steer.why.lost_nodes import stranded_volumes
 
 _IN_TREE = "kubernetes.io/"
 
@@ -26,7 +27,7 @@ def diagnose_claim(facts: Facts) -> Explanation:
             Finding(f"still in use by {join_names(names)}", (), ("the claim is deleted once these pods are deleted",))
         )
     if phase == "Bound":
-        findings.append(_growth(facts, names))
+        findings += [*stranded_volumes(facts, [claim.metadata.name]), _growth(facts, names)]
         used = f", used by {join_names(names)}" if users else ", not used by any pod"
         return diagnose(facts, name, f"is bound to {claim.spec.volume_name}{used}", findings, good=not any(findings))
     if phase == "Lost":

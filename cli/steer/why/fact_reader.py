@@ -6,16 +6,18 @@ from collections.abc import AsyncIterator, Awaitable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
 from steersman import errors, kinds, selectors
 from steersman.client import Api
+from steersman.core.v1 import Event, PersistentVolume
 from steersman.manifests import codec
-from steersman.rules.conditions import is_ready
+from steersman.rules.conditions import is_ready, is_terminating
 from steersman.rules.endpoints import takes_requests
 from steersman.rules.persistent_volumes import claims_in
 
-from steer.why.facts import Facts
+from steer.why.deleted_pod import diagnose_deleted_pod
+from steer.why.facts import Explanation, Facts, moment_of
 from steer.why.gateway import GROUP as GATEWAYS
 from steer.why.registry import WORKLOADS
 
@@ -24,6 +26,8 @@ EXPLAIN = "/steersman.scheduler.v1.Scheduler/Explain"
 SCHEDULER_S = 3.0
 SERVICE_LABEL = "kubernetes.io/service-name"
 _MISSING = "does not exist"
+
+T = TypeVar("T")
 
 
 async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler: Any = None) -> Facts:
@@ -63,6 +67,7 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
         nodes = await reader.try_list("CSI drivers of nodes", api.csinodes.list())
         drivers = frozenset(entry.name for node in nodes for entry in node.spec.drivers)
         facts = replace(facts, pods=pods, classes=classes, drivers=drivers if len(reader.unreadable) == known else None)
+        facts = replace(facts, nodes=await _or_nothing(api.nodes.list()))
     elif kind.kind == "Ingress":
         facts = replace(facts, unavailable=await _unavailable(reader, namespace, _backends_of_ingress(obj)))
     elif kind.group == GATEWAYS and kind.kind.endswith("Route"):
@@ -71,7 +76,48 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
         # The conditions of the route name missing Services.
         there = {name: problem for name, problem in unavailable.items() if problem != _MISSING}
         facts = replace(facts, missing=missing_gateways, unavailable=there)
+    if not all(map(is_ready, facts.nodes)):
+        volumes = await _or_nothing(api.persistentvolumes.list())
+        bound = {each.spec.claim_ref.name: each for each in volumes if _is_bound_in(each, namespace)}
+        facts = replace(facts, volumes=bound)
     return replace(facts, unreadable=tuple(reader.unreadable), blocked=await _blocked(api, kind, obj))
+
+
+def _is_bound_in(volume: PersistentVolume, namespace: str) -> bool:
+    return volume.status.phase == "Bound" and volume.spec.claim_ref.namespace == namespace
+
+
+async def _or_nothing(reading: Awaitable[list[T]]) -> list[T]:
+    """Return a list that only adds detail, so that a missing permission is not worth a line."""
+    try:
+        return await reading
+    except errors.Forbidden:
+        return []
+
+
+async def explain_deleted_pod(api: Api, name: str, now: datetime) -> Explanation | None:
+    """Diagnose the last pod of a name that does not exist; None if no event about it is left."""
+
+    async def events_of(kind: str, about: str) -> list[Event]:
+        selector = f"involvedObject.kind={kind},involvedObject.name={about}"
+        return await _or_nothing(api.events.list(namespace=api.namespace, field_selector=selector))
+
+    events = await events_of("Pod", name)
+    if not events:
+        return None
+    uid = max(events, key=moment_of).involved_object.uid
+    events = [event for event in events if event.involved_object.uid == uid]
+    owner = next((event.related for event in events if event.reason == "Deleted" and event.related.name), None)
+    if owner is None:
+        return diagnose_deleted_pod(name, events, (), now, is_owner_gone=False)
+    is_gone = False
+    with suppress(errors.Forbidden, kinds.UnknownKindError):
+        try:
+            found: Any = await api.resource(kinds.by_name(owner.kind)).get(owner.name, namespace=api.namespace)
+            is_gone = found.metadata.uid != owner.uid or is_terminating(found)
+        except errors.NotFound:
+            is_gone = True
+    return diagnose_deleted_pod(name, events, await events_of(owner.kind, owner.name), now, is_owner_gone=is_gone)
 
 
 async def _blocked(api: Api, kind: kinds.Kind, obj: Any) -> str:

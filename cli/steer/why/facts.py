@@ -9,6 +9,7 @@ from decimal import Decimal
 from typing import Any
 
 from steersman.clock import from_timestamp
+from steersman.core.v1 import PersistentVolume
 
 from steer.columns import cells
 
@@ -86,6 +87,7 @@ class Facts:
         reasons: number of nodes per reason, if the scheduler was queried.
         unreadable: what could not be read, and why.
         blocked: the reason why any change of the object is rejected; empty: changes are possible.
+        volumes: the volumes of the claims that it or its pods use, by name of the claim, while a node is not ready.
     """
 
     obj: Any
@@ -106,6 +108,7 @@ class Facts:
     reasons: Sequence[tuple[int, str]] = ()
     unreadable: Sequence[str] = ()
     blocked: str = ""
+    volumes: Mapping[str, PersistentVolume] = field(default_factory=dict)
 
 
 def ago(moment: Any, now: datetime) -> str:

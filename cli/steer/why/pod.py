@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from steersman.rules.conditions import condition
-from steersman.rules.persistent_volumes import SELECTED_NODE
+from steersman.rules.persistent_volumes import SELECTED_NODE, claims_in
 
 from steer.columns import registry
-from steer.why import scheduling
+from steer.why import lost_nodes, scheduling
 from steer.why.facts import Explanation, Facts, Finding, ago, deletion, format_event, newest, one_line
 
 # Meaning of common exit codes.
@@ -59,14 +59,17 @@ def diagnose_pod(facts: Facts) -> Explanation:
 def _findings(facts: Facts) -> Iterator[Finding | None]:
     pod = facts.obj
     yield _terminating(facts)
+    if (deleted := newest(facts.events, "Deleted")) is not None:
+        yield Finding(one_line(deleted.message), good=True)
     if pod.status.phase in ("Succeeded", "Failed"):
         yield _finished(facts)
         yield from _containers(facts)
         return
+    yield from lost_nodes.stranded_volumes(facts, claims_in(pod))
     if not pod.spec.node_name:
         yield from _unscheduled(facts)
         return
-    yield _node(facts)
+    yield lost_nodes.unreachable_node(facts) or _node(facts)
     yield from _not_started(facts)
     yield from _containers(facts)
     yield from _not_ready(facts)

@@ -7,12 +7,13 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from steersman import quantity
+from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.persistent_volume_source_pb2 import PersistentVolumeSource
 from steersman.core.v1.volume_pb2 import VolumeSource
 from steersman.quantity import QuantityError
-from steersman.rules.node_affinity import NodeTerm, node_term
+from steersman.rules.node_affinity import NAME_FIELD, NodeTerm, node_term
 from steersman.selectors import Requirement, Selector, selector_of
 from steersman.storage.v1.storage_class_pb2 import StorageClass as StorageClassMessage
 
@@ -252,6 +253,16 @@ def volume_of(message: PersistentVolume) -> Volume:
         deleting=metadata.HasField("deletion_timestamp"),
         device=device,
     )
+
+
+def nodes_of_volume(volume: PersistentVolume, nodes: Iterable[Node]) -> list[Node]:
+    """Return the nodes that match a volume's node affinity."""
+    terms = volume_of(volume).terms
+    return [
+        node
+        for node in nodes
+        if terms is None or any(term.matches(node.metadata.labels, {NAME_FIELD: node.metadata.name}) for term in terms)
+    ]
 
 
 def zones_of(labels: Mapping[str, str]) -> tuple[tuple[str, frozenset[str]], ...]:

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Any
+
+from steersman.core.v1 import Taint, Toleration
 
 # Set by node agents on new nodes, and removed by the cloud-controller-manager.
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
@@ -28,3 +31,11 @@ def tolerates(toleration: Any, taint: Any) -> bool:
     if operator in ("Gt", "Lt") and _INTEGER.fullmatch(value) and _INTEGER.fullmatch(taint.value):
         return int(taint.value) > int(value) if operator == "Gt" else int(taint.value) < int(value)
     return False
+
+
+def toleration_s(tolerations: Iterable[Toleration], taint: Taint) -> int | None:
+    """Return the seconds for which a NoExecute taint is tolerated; None: without a limit."""
+    matching = [each for each in tolerations if tolerates(each, taint)]
+    if not all(each.HasField("toleration_seconds") for each in matching):
+        return None
+    return max(0, min((each.toleration_seconds for each in matching), default=0))

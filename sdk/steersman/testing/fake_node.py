@@ -15,7 +15,7 @@ from steersman.controller.informer import Informer, Key, key_of
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node, Pod
 from steersman.quantity import canonical
-from steersman.rules.conditions import FINISHED
+from steersman.rules.conditions import FINISHED, set_condition
 from steersman.rules.heartbeats import INTERVAL_MAX_S
 from steersman.server.tls import TLSFiles
 from steersman.streams.duplex import Duplex
@@ -33,7 +33,7 @@ class FakeNode:
     """A node that reports pods as running as soon as they are bound, and confirms deletions.
 
     The node writes a pod's status once. Afterwards the test can change it with `api.pods.update_status`, for instance
-    to make the pod fail. `stop` simulates a power failure of the node.
+    to make the pod fail. `stop` simulates a power failure of the node, and `resume` its return.
 
     Attributes:
         name: its name.
@@ -105,6 +105,34 @@ class FakeNode:
         await self._api.nodes.modify(self.name, self._report, status=True)
         # New nodes have a taint that a controller removes. Remove it here, because the controllers may not run.
         await self._admin.nodes.modify(self.name, lambda node: node.spec.ClearField("taints"))
+        await self._work()
+
+    async def resume(self) -> None:
+        """Return after `stop`, as after a gap in the network: the pods that still exist are ready again. Idempotent."""
+        if self._tasks:
+            return
+        if self._silent is not None:
+            self._silent.close()
+        self._pods = Informer(self._api.pods, field_selector=f"spec.nodeName={self.name}", clock=self._clock)
+        self._controller = Controller(f"fake {self.name}", self._reconcile, clock=self._clock)
+        await self._work()
+
+        def report(node: Node) -> None:
+            node.status.ClearField("conditions")
+            self._report(node)
+
+        def report_ready(pod: Pod) -> None:
+            if any(each.type == "Ready" and each.reason == "NodeNotReady" for each in pod.status.conditions):
+                set_condition(pod.status, "Ready", "True", "", "", self._clock.now())
+
+        await self._api.nodes.modify(self.name, report, status=True)
+        for pod in self._running_pods():
+            with suppress(errors.NotFound):
+                await self._api.pods.modify(
+                    pod.metadata.name, report_ready, namespace=pod.metadata.namespace, status=True
+                )
+
+    async def _work(self) -> None:
         self._pods.on_change(lambda old, new: self._controller.enqueue(key_of(new if new is not None else old)))
         await self._renew()
         # Seldom, to save time when hours of virtual time pass.

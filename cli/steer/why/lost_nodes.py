@@ -1,0 +1,62 @@
+"""Findings about pods and volumes whose node is off or unreachable."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from steersman.core.v1 import Node, Pod
+from steersman.rules import failover
+from steersman.rules.conditions import condition, is_ready
+from steersman.rules.owners import controller_of
+from steersman.rules.persistent_volumes import nodes_of_volume
+
+from steer.why.facts import Facts, Finding, ago, one_line
+
+_REPLACED_EARLY = ("ReplicaSet", "ReplicationController")
+
+
+def stranded_volumes(facts: Facts, claims: Iterable[str]) -> Iterator[Finding]:
+    """Yield the claims whose volumes can be used only on nodes that are not ready."""
+    for claim in claims:
+        volume = facts.volumes.get(claim)
+        if volume is None or not volume.spec.HasField("node_affinity"):
+            continue
+        nodes = nodes_of_volume(volume, facts.nodes)
+        if nodes and not any(map(is_ready, nodes)):
+            name = nodes[0].metadata.name
+            yield Finding(
+                f"the data of claim {claim} is on node {name}, which is {_state(nodes[0])}",
+                (),
+                (f"start node {name} (local cluster: steer node start {name}); the pods of the claim continue there",),
+            )
+
+
+def _state(node: Node) -> str:
+    if any(taint.key == failover.OUT_OF_SERVICE for taint in node.spec.taints):
+        return "off"
+    ready = condition(node, "Ready")
+    return "unreachable" if ready is not None and ready.status == "Unknown" else "not ready"
+
+
+def unreachable_node(facts: Facts) -> Finding | None:
+    """Explain what becomes of a pod whose node is unreachable."""
+    pod: Pod = facts.obj
+    found = condition(pod, failover.NODE_UNREACHABLE)
+    if found is None or found.status != "True":
+        return None
+    node, owner = pod.spec.node_name, controller_of(pod)
+    limit_s = failover.unreachable_toleration_s(pod)
+    fate = "it waits without a limit" if limit_s is None else f"otherwise it is deleted after {limit_s} s"
+    if owner is None and limit_s is not None:
+        fate += ", and no controller creates it again"
+    details = [f"if the node returns, the pod continues with its data; {fate}"]
+    if found.reason != failover.REPLACEABLE and owner is not None and owner.kind in _REPLACED_EARLY:
+        details.append(f"it has no replacement: {one_line(found.message).partition('; ')[2]}")
+    return Finding(
+        f"node {node} is unreachable since {ago(found.last_transition_time, facts.now)} ago; the pod may still run",
+        tuple(details),
+        (
+            f"steer why node/{node}",
+            f"if the machine is off and stays off: steer taint node {node} {failover.OUT_OF_SERVICE}=:NoExecute",
+        ),
+    )
