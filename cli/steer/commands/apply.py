@@ -114,17 +114,22 @@ def command(
     async def apply(applier: Applier, target: Target) -> tuple[Any, str]:
         from steersman import errors
 
-        from steer.ops.recreate import delete_for_recreation
+        from steer.ops.recreate import recreate
 
         try:
             return await applier.apply(target)
         except errors.Invalid:
             if not force:
                 raise
-        await delete_for_recreation(
-            applier.api, target, grace_period_s=grace_period, propagation_policy=POLICIES[cascade], timeout_s=timeout
+        created, _ = await recreate(
+            applier.api,
+            target,
+            lambda: applier.apply(target),
+            grace_period_s=grace_period,
+            propagation_policy=POLICIES[cascade],
+            timeout_s=timeout,
         )
-        return (await applier.apply(target))[0], "configured"
+        return created, "configured"
 
     async def work(api: Api) -> int:
         from steersman import selectors

@@ -14,7 +14,7 @@ from steer.args.params import DURATION, Command, dry_run_option, manager_option,
 from steer.args.resources import Target, read_manifests
 from steer.errors import USAGE, CommandError
 from steer.ops.exports import portable_object
-from steer.ops.recreate import delete_for_recreation
+from steer.ops.recreate import recreate
 from steer.output.results import ErrorCollector, Results
 
 EPILOG = """\b
@@ -87,9 +87,13 @@ def command(
             )
         if dry_run == "server":
             raise CommandError("--dry-run=server cannot be combined with --force", USAGE)
-        await delete_for_recreation(
-            api, target, grace_period_s=grace_period, propagation_policy=POLICIES[cascade], timeout_s=timeout
+        return await recreate(
+            api,
+            target,
+            lambda: client.create(portable_object(target.manifest), field_manager=manager, declarative=saves_config()),
+            grace_period_s=grace_period,
+            propagation_policy=POLICIES[cascade],
+            timeout_s=timeout,
         )
-        return await client.create(portable_object(target.manifest), field_manager=manager, declarative=saves_config())
 
     raise SystemExit(session.run(ctx, namespace, work))

@@ -15,6 +15,7 @@ JOB = {
     "metadata": {"name": "web"},
     "spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "main", "image": "a:1"}]}}},
 }
+POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": JOB["spec"]["template"]["spec"]}
 
 
 def apply(steer, manifest, *flags):
@@ -100,6 +101,30 @@ async def test_force_recreates_only_with_a_valid_manifest(api, steer):
     assert (await api.jobs.get("web")).metadata.uid == uid
     assert await verb(steer, changed, "--force") == "configured"
     assert (await api.jobs.get("web")).spec.template.spec.containers[0].image == "a:2"
+
+
+@pytest.mark.parametrize("command", ["apply", "replace"])
+async def test_force_deletes_nothing_if_admission_denies_the_new_object(api, steer, command):
+    await verb(steer, POD)
+    uid = (await api.pods.get("web")).metadata.uid
+    await steer.ok("label", "namespace", "default", "pod-security.kubernetes.io/enforce=baseline")
+    changed = {**POD, "spec": {**POD["spec"], "hostNetwork": True}}
+    done = await steer(command, "-f", "-", "--force", stdin=json.dumps(changed))
+    assert done.code == 1 and "baseline" in done.err
+    assert (await api.pods.get("web")).metadata.uid == uid
+
+
+async def test_force_brings_the_old_object_back_if_the_new_one_is_refused_in_the_end(api, steer):
+    def service(name, port):
+        spec = {"type": "NodePort", "ports": [{"port": 80, "nodePort": port}]}
+        return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec}
+
+    await verb(steer, service("web", 30001))
+    await verb(steer, service("other", 30002))
+    before = await api.services.get("web")
+    done = await steer("replace", "-f", "-", "--force", stdin=json.dumps(service("web", 30002)))
+    assert done.code == 1 and "30002" in done.err and "created again in its earlier version" in done.err
+    assert (await api.services.get("web")).spec == before.spec
 
 
 async def test_a_subresource_is_applied_alone(api, steer):
