@@ -191,12 +191,12 @@ async def test_a_silent_node_is_tainted_its_pods_leave_and_it_may_come_back(runn
     await register(running, "n1")
     await register(running, "n2")
     others = asyncio.create_task(_beat(running, "n2"))
-    patient = pod("stays", node="n1")
-    patient.spec.tolerations.add(
-        key="node.kubernetes.io/unreachable", operator="Exists", effect="NoExecute", toleration_seconds=300
+    impatient = pod("leaves", node="n1")
+    impatient.spec.tolerations.add(
+        key="node.kubernetes.io/unreachable", operator="Exists", effect="NoExecute", toleration_seconds=0
     )
-    await running.pods.create(patient)
-    await running.pods.create(pod("leaves", node="n1"))
+    await running.pods.create(impatient)
+    await running.pods.create(pod("stays", node="n1"))
     await make_ready(running)
 
     async def unreachable() -> bool:
