@@ -41,16 +41,18 @@ def credentials(identity: Identity) -> dict[str, str]:
 def cloud_init(identity: Identity) -> dict[str, str]:
     """Return the files of cloud-init's data source NoCloud. JSON is YAML."""
     users = {"disable_root": False, "users": [{"name": "root", "ssh_authorized_keys": [identity.public_key.strip()]}]}
-    card = {
-        "match": {"macaddress": identity.mac_address},
-        "addresses": [f"{identity.address}/{FABRIC_NETWORK.prefixlen}"],
-        "routes": [{"to": "0.0.0.0/0", "via": str(GATEWAY)}],
-        "nameservers": {"addresses": [str(RESOLVER)]},
+    # Version 1: for images without netplan, cloud-init turns a route of version 2 into a program that they lack.
+    subnet = {
+        "type": "static",
+        "address": f"{identity.address}/{FABRIC_NETWORK.prefixlen}",
+        "gateway": str(GATEWAY),
+        "dns_nameservers": [str(RESOLVER)],
     }
+    card = {"type": "physical", "name": "lab0", "mac_address": identity.mac_address, "subnets": [subnet]}
     return {
         "meta-data": json.dumps({"instance-id": identity.name, "local-hostname": identity.name}),
         "user-data": f"#cloud-config\n{json.dumps({**users, 'manage_etc_hosts': False})}\n",
-        "network-config": json.dumps({"version": 2, "ethernets": {"lab0": {**card, "set-name": "lab0"}}}),
+        "network-config": json.dumps({"version": 1, "config": [card]}),
     }
 
 

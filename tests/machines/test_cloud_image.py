@@ -5,6 +5,7 @@ import pytest
 from host.progress import Progress
 from host.subprocesses import run
 from lab.qemu import images
+from lab.virtual.fabric import GATEWAY
 from tests.e2e.computer import ADDRESS, computer
 from tests.machines import mirror
 from tests.machines.virtual_lab import IMAGES, virtual_lab
@@ -15,6 +16,8 @@ pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.m
 FINISH = f"""
 printf 'linux /vmlinuz root=/dev/vda1 ro console=ttyS0 quiet\\ninitrd /initrd.img\\nboot\\n' >/boot/lab.cfg
 grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -c /boot/lab.cfg -o /boot/core.img biosdisk part_msdos ext2 linux
+# Cloud images of Debian and Ubuntu use netplan.
+dpkg --purge ifupdown
 sed -i s,/dev/vda,/dev/vda1, /etc/fstab
 printf '%s' "$1" | tee /usr/local/share/ca-certificates/internet.crt >>/etc/ssl/certs/ca-certificates.crt
 {mirror.settings(ADDRESS)}
@@ -31,6 +34,12 @@ echo 'start=2048, type=83, bootable' | sfdisk --quiet "$1"
 dd if="$1.boot" of="$1" bs=440 count=1 conv=notrunc
 dd if="$1.boot" of="$1" bs=512 skip=1 seek=1 conv=notrunc
 rm "$1.root" "$1.boot"
+"""
+# Prints the network settings that an image with ifupdown would get.
+WITH_IFUPDOWN = """
+mount -o ro -L cidata /mnt
+cloud-init devel net-convert -p /mnt/network-config -k yaml -D debian -O eni -d /tmp/eni
+cat /tmp/eni/etc/network/interfaces.d/*
 """
 
 
@@ -54,6 +63,7 @@ def test_machines_from_a_cloud_image_become_a_cluster_that_pulls_images():
             lab.steer("create", "deployment", "web", "--image", "web", "--", "sleep", "inf")
             lab.steer("wait", "deploy/web", "--for", "condition=Available", "--timeout", "10m")
             assert host.downloads()
+            assert f"gateway {GATEWAY}" in lab.shell("n1", WITH_IFUPDOWN)
 
             lab.up(offline=True)
             lab.shell("n1", f"busybox nc -w 5 {ADDRESS} {mirror.PORT}", code=1)
