@@ -396,7 +396,7 @@ class Agent:
             self._expander.close()
             await self.drivers.close()
             self._threads.close()
-            self.runtime.last_output.release(self.runtime.last_output.held())
+            self.runtime.close()
             await self._channel.close()
             self.files.close()
             self._lock.close()

@@ -124,6 +124,13 @@ def _write_utf8() -> None:
             stream.reconfigure(encoding="utf-8", errors=stream.errors)
 
 
+def _open_closed_streams() -> None:
+    """Connect closed standard streams to the null device. A socket would otherwise get their descriptor."""
+    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
+        if getattr(sys, name) is None:
+            setattr(sys, name, open(os.devnull, mode, encoding="utf-8"))  # noqa: PTH123, SIM115
+
+
 def main(arguments: Sequence[str] | None = None) -> Any:
     """Run the command line and exit with its exit code."""
     from steer.errors import report_errors
@@ -131,6 +138,7 @@ def main(arguments: Sequence[str] | None = None) -> Any:
 
     if arguments is None:
         exit_on_interrupt()
+        _open_closed_streams()
         _write_utf8()
     try:
         with report_errors():

@@ -48,7 +48,9 @@ class RuntimeChannel:
         )
         self._methods: dict[str, Any] = {}
 
-    async def call(self, method: str, request: Message, response: type[R], *, timeout_s: float = CALL_TIMEOUT_S) -> R:
+    async def call(
+        self, method: str, request: Message, response: type[R], *, timeout_s: float | None = CALL_TIMEOUT_S
+    ) -> R:
         """Call a unary method of runtime.v1, such as "RuntimeService/Version"; other packages need the full path.
 
         Raises:

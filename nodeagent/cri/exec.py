@@ -125,7 +125,12 @@ def parse_status(data: bytes) -> ExecExit:
     for cause in (status.get("details") or {}).get("causes") or []:
         if cause.get("reason") == "ExitCode":
             return ExecExit(int(cause["message"]))
-    reason = str(status.get("message", "")).removesuffix(": unknown")
+    return exit_without_start(str(status.get("message", "")))
+
+
+def exit_without_start(message: str) -> ExecExit:
+    """Return the exit status of a command that did not start, from the runtime's message."""
+    reason = message.removesuffix(": unknown")
     for layer in _LAYERS:
         reason = reason.rpartition(layer)[2]
     for code, texts in _REASONS.items():

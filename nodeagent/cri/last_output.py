@@ -18,7 +18,7 @@ import json
 import os
 import re
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -26,7 +26,7 @@ import cri
 import structlog
 
 from nodeagent.container_files import open_regular
-from nodeagent.cri import logs
+from nodeagent.cri import logs, tasks
 from nodeagent.cri.channel import RuntimeChannel
 
 log = structlog.get_logger(__name__)
@@ -69,6 +69,7 @@ class LastOutput:
         # Descriptors by container ID and stream.
         self._fifos: dict[str, dict[str, int]] = {}
         self._completions: dict[str, asyncio.Task[None]] = {}
+        self._listeners: list[tuple[str, dict[str, bytes]]] = []
 
     async def hold(self, container_id: str) -> None:
         """Open the FIFOs of a container that is created or runs. Idempotent.
@@ -116,6 +117,9 @@ class LastOutput:
     async def _complete(self, container_id: str, path: Path) -> None:
         rest = {stream: _read_rest(descriptor) for stream, descriptor in self._fifos.get(container_id, {}).items()}
         self._release(container_id)
+        for wanted, recovered in self._listeners:
+            if wanted == container_id:
+                recovered.update(rest)
         # In every version, the logger may still write its last lines when the exit shows.
         with suppress(OSError), open_regular(path) as file:
             await logs.wait_until_written(file)
@@ -124,6 +128,24 @@ class LastOutput:
                 await asyncio.to_thread(_append, path, rest)
             except OSError as error:
                 log.warning("cannot append the last output to a log", path=str(path), error=str(error))
+
+    @contextmanager
+    def listen(self, container_id: str) -> Iterator[Mapping[str, bytes]]:
+        """Return a mapping that gets a container's recovered output by stream. Attached clients have missed it too."""
+        listener: tuple[str, dict[str, bytes]] = (container_id, {})
+        self._listeners.append(listener)
+        try:
+            yield listener[1]
+        finally:
+            self._listeners = [each for each in self._listeners if each is not listener]
+
+    async def is_pending(self, container_id: str) -> bool:
+        """Return whether a container has ended, and its output is about to be recovered.
+
+        Raises:
+            RuntimeFailedError: the runtime failed.
+        """
+        return container_id in self._fifos and await tasks.has_ended(self._channel, container_id)
 
     def held(self) -> set[str]:
         """Return the IDs of the containers whose FIFOs are open."""

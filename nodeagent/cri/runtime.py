@@ -15,6 +15,7 @@ import cri
 from nodeagent.cri import tasks
 from nodeagent.cri.channel import RuntimeChannel
 from nodeagent.cri.last_output import LastOutput
+from nodeagent.cri.task_exec import TaskCommands
 from nodeagent.cri.termination import TerminationMessages
 from nodeagent.errors import RuntimeFailedError
 from nodeagent.pod import resize
@@ -115,8 +116,14 @@ class RuntimeService:
         self._channel = channel
         self._messages = messages
         self.last_output = LastOutput(channel)
+        self.commands = TaskCommands(channel)
         self._dead: OrderedDict[str, ContainerRecord] = OrderedDict()
         self._addresses: OrderedDict[str, tuple[tuple[str, ...], bool]] = OrderedDict()
+
+    def close(self) -> None:
+        """Close the FIFOs of containers and commands."""
+        self.last_output.release(self.last_output.held())
+        self.commands.close()
 
     async def version(self) -> tuple[str, str]:
         """Return the runtime's name and version."""

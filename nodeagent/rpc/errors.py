@@ -39,6 +39,12 @@ class NotRunningError(StreamRefusedError):
     code = grpc.StatusCode.FAILED_PRECONDITION
 
 
+class ConnectionAbortedByPodError(StreamRefusedError):
+    """A port of a pod has reset a forwarded connection."""
+
+    code = grpc.StatusCode.ABORTED
+
+
 def status_of(error: Exception) -> tuple[grpc.StatusCode, str]:
     """Return the gRPC code and message for an error."""
     if isinstance(error, StreamRefusedError):

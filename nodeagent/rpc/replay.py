@@ -69,7 +69,7 @@ def missing_output(history: Sequence[ExecOutput], held: Sequence[ExecOutput]) ->
 
 
 async def replay_log(
-    stream: AsyncIterator[ExecOutput | ExecExit], log: Log, whole_log: Log
+    stream: AsyncIterator[ExecOutput | ExecExit], log: Log, whole_log: Log, on_joined: Callable[[], None] = lambda: None
 ) -> AsyncIterator[ExecOutput]:
     """Yield the past and future output of a container.
 
@@ -77,6 +77,8 @@ async def replay_log(
         stream: output of the attached stream.
         log: returns the current log.
         whole_log: returns the complete log after the container has exited.
+        on_joined: called when the place of the stream in the log is found. Input should wait until then: the output
+            that it causes could move the log beyond the compared bytes.
     """
     loop = asyncio.get_running_loop()
     until_s, held, held_bytes = loop.time() + HOLD_S, list[ExecOutput](), 0
@@ -95,7 +97,9 @@ async def replay_log(
             held_bytes += len(piece.data)
             coming = asyncio.ensure_future(anext(stream, None))
         sent = {False: _Sent(), True: _Sent()}
-        for old in missing_output(await _newest(log(), sent), held):
+        history = await _newest(log(), sent)
+        on_joined()
+        for old in missing_output(history, held):
             yield old
         for new in held:
             sent[new.stderr].count(new.data)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-import socket
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 from functools import partial
@@ -21,6 +20,7 @@ from steersman.core.v1.pod_pb2 import (
     PodAttachResponse,
     PodExecRequest,
     PodExecResponse,
+    PodExecStart,
     PodLogsRequest,
     PodLogsResponse,
     PodPortForwardRequest,
@@ -31,8 +31,8 @@ from steersman.nodeagent.v1 import streams_pb2
 from nodeagent.container_files import ContainerFileThreads
 from nodeagent.cri import logs
 from nodeagent.cri.exec import ExecExit, ExecOutput, ExecSession
-from nodeagent.cri.lossless_reader import open_connection
 from nodeagent.cri.runtime import RuntimeService
+from nodeagent.cri.task_exec import TaskCommand
 from nodeagent.errors import RuntimeFailedError
 from nodeagent.log_archive.log_files import LogFiles
 from nodeagent.network import namespace
@@ -40,6 +40,7 @@ from nodeagent.paths import NodePaths
 from nodeagent.pod import plan
 from nodeagent.pod.state import ContainerPhase, ContainerRecord
 from nodeagent.rpc.errors import BadRequestError, NotRunningError, PodNotFoundError, status_of
+from nodeagent.rpc.port_forward import relay
 from nodeagent.rpc.replay import replay_log
 from nodeagent.workers.pod_manager import PodManager
 from nodeagent.workers.pod_worker import PodWorker
@@ -187,11 +188,7 @@ class Streams:
             raise BadRequestError("start.command must name a program")
         worker, pod = self._find(start.namespace, start.name)
         record = self._running(worker, pod, start.container)
-        url = await self._runtime.exec_url(record.id, start.command, stdin=start.stdin, tty=start.tty)
-        async with (
-            ExecSession(url, stdin=start.stdin, tty=start.tty) as session,
-            _beside(_feed(session, requests)),
-        ):
+        async with await self._command(pod, record, start) as session, _beside(_feed(session, requests)):
             async for piece in session.output():
                 if isinstance(piece, ExecExit):
                     if piece.message:
@@ -202,6 +199,16 @@ class Streams:
                     yield PodExecResponse(stderr=piece.data)
                 else:
                     yield PodExecResponse(stdout=piece.data)
+
+    async def _command(
+        self, pod: Pod, record: ContainerRecord, start: PodExecStart
+    ) -> contextlib.AbstractAsyncContextManager[ExecSession | TaskCommand]:
+        """Return a command that runs when it is entered."""
+        if not start.tty and (await self._runtime.version())[0] == "containerd":
+            directory = self._folders.pod(pod.metadata.uid)
+            return self._runtime.commands.run(record.id, start.command, stdin=start.stdin, directory=directory)
+        url = await self._runtime.exec_url(record.id, start.command, stdin=start.stdin, tty=start.tty)
+        return ExecSession(url, stdin=start.stdin, tty=start.tty)
 
     async def _attach(self, requests: AsyncIterator[PodAttachRequest]) -> AsyncIterator[PodAttachResponse]:
         first = await anext(aiter(requests), None)
@@ -226,36 +233,62 @@ class Streams:
             async for piece in self._whole_log(worker, record, line_end):
                 yield _attached(piece)
             return
+        joined = asyncio.Event()
         async with (
             ExecSession(url, stdin=start.stdin, tty=container.tty) as session,
-            _beside(_feed(session, requests)),
+            _beside(_feed(session, requests, after=joined if start.logs else None)),
         ):
-            output = session.output()
+            output = self._with_last_output(worker, record, session.output())
             if start.logs:
                 output = replay_log(
                     output,
                     lambda: self._log(worker, record, line_end),
                     lambda: self._whole_log(worker, record, line_end),
+                    joined.set,
                 )
             async for each in output:
-                if isinstance(each, ExecOutput):
-                    yield _attached(each)
+                yield _attached(each)
+
+    async def _with_last_output(
+        self, worker: PodWorker, record: ContainerRecord, stream: AsyncIterator[ExecOutput | ExecExit]
+    ) -> AsyncIterator[ExecOutput]:
+        """Yield an attached stream, and then the output that the runtime has dropped at the container's end."""
+        with self._runtime.last_output.listen(record.id) as recovered:
+            async for piece in stream:
+                if isinstance(piece, ExecOutput):
+                    yield piece
+            if await self._runtime.last_output.is_pending(record.id):
+                await self._until_ended(worker, record)
+        for name, data in recovered.items():
+            for at in range(0, len(data), CHUNK_BYTES):
+                yield ExecOutput(data[at : at + CHUNK_BYTES], name == "stderr")
+
+    async def _until_ended(self, worker: PodWorker, record: ContainerRecord) -> None:
+        """Wait until the log of a container that has ended is complete."""
+        deadline_s = self._clock.monotonic() + END_S
+        while _is_alive(worker, record) and self._clock.monotonic() < deadline_s:
+            await self._clock.sleep(logs.POLL_S)
 
     async def _log(self, worker: PodWorker, record: ContainerRecord, line_end: bytes) -> AsyncIterator[ExecOutput]:
-        """Return a container's output from its log."""
+        """Yield a container's output from its log, many lines at a time."""
         identity = worker.identity
         path = self._folders.log(identity.namespace, identity.name, identity.uid, record.name, record.attempt)
+        data, is_stderr = bytearray(), False
         with contextlib.suppress(FileNotFoundError):
             async for entry in logs.entries(path, self._files):
-                yield ExecOutput(entry.text + line_end if entry.full else entry.text, entry.stderr)
+                if data and (entry.stderr != is_stderr or len(data) >= CHUNK_BYTES):
+                    yield ExecOutput(bytes(data), is_stderr)
+                    data.clear()
+                data += entry.text + line_end if entry.full else entry.text
+                is_stderr = entry.stderr
+        if data:
+            yield ExecOutput(bytes(data), is_stderr)
 
     async def _whole_log(
         self, worker: PodWorker, record: ContainerRecord, line_end: bytes
     ) -> AsyncIterator[ExecOutput]:
         """Return the complete output of a finished container, after the runtime has closed its log."""
-        deadline_s = self._clock.monotonic() + END_S
-        while _is_alive(worker, record) and self._clock.monotonic() < deadline_s:
-            await self._clock.sleep(logs.POLL_S)
+        await self._until_ended(worker, record)
         async for piece in self._log(worker, record, line_end):
             yield piece
 
@@ -274,21 +307,12 @@ class Streams:
             raise NotRunningError(f"pod {start.name} is not running")
         inside = None if pod.spec.host_network else await self._network_namespace(sandbox.id)
         connection = await namespace.connect(inside, start.port)
-        async with _streams(connection) as (reader, writer):
+        with connection:
             # The caller may wait for it before it sends anything.
             yield PodPortForwardResponse()
-
-            async def feed() -> None:
-                async for request in requests:
-                    if request.HasField("data"):
-                        writer.write(request.data)
-                        await writer.drain()
-                    elif request.HasField("eof") and writer.can_write_eof():
-                        writer.write_eof()
-
-            async with _beside(feed()):
-                while data := await reader.read(CHUNK_BYTES):
-                    yield PodPortForwardResponse(data=data)
+            async with contextlib.aclosing(relay(connection, requests, half_close=start.half_close)) as responses:
+                async for response in responses:
+                    yield response
 
     async def _network_namespace(self, sandbox_id: str) -> str:
         """Return the path of a sandbox's network namespace."""
@@ -339,9 +363,14 @@ def _record_for_logs(worker: PodWorker, pod: Pod, name: str, *, previous: bool) 
 
 
 async def _feed(
-    session: ExecSession, requests: AsyncIterator[PodExecRequest] | AsyncIterator[PodAttachRequest]
+    session: ExecSession | TaskCommand,
+    requests: AsyncIterator[PodExecRequest] | AsyncIterator[PodAttachRequest],
+    *,
+    after: asyncio.Event | None = None,
 ) -> None:
-    """Forward the caller's input after the first message."""
+    """Forward the caller's input after the first message; with `after`, only once that is set."""
+    if after is not None:
+        await after.wait()
     async for request in requests:
         if request.HasField("stdin"):
             await session.write(request.stdin)
@@ -361,14 +390,3 @@ async def _beside(work: Awaitable[None]) -> AsyncIterator[None]:
         task.cancel()
         with contextlib.suppress(asyncio.CancelledError, OSError, grpc.RpcError):
             await task
-
-
-@contextlib.asynccontextmanager
-async def _streams(connection: socket.socket) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
-    reader, writer = await open_connection(connection)
-    try:
-        yield reader, writer
-    finally:
-        writer.close()
-        with contextlib.suppress(OSError):
-            await writer.wait_closed()

@@ -222,7 +222,7 @@ class PodClient(ResourceClient[Pod]):
 
     def dial(self, pod: str | Pod, port: int, *, namespace: str = "") -> Connection:
         """Return a connection to a TCP port of the pod, open while the returned object's `async with` lasts."""
-        start = PodPortForwardStart(**self._place(pod, namespace), port=port)
+        start = PodPortForwardStart(**self._place(pod, namespace), port=port, half_close=True)
         return Connection(self._duplex_of("PortForward", PodPortForwardRequest(start=start), PodPortForwardResponse))
 
     def port_forward(

@@ -231,3 +231,40 @@ def test_a_local_port_in_use_is_reported(cluster: Cluster, shop: str) -> None:
         done = cluster.run("port-forward", "web-1", f"{number}:80", "-n", shop)
     assert (done.code, len(done.err.splitlines())) == (1, 1)
     assert f"cannot listen on 127.0.0.1:{number}" in done.err
+
+
+def _in_shell(cluster: Cluster, line: str, **options: Any) -> subprocess.CompletedProcess[str]:
+    environment = {**os.environ, "STEERCONFIG": str(cluster.config)}
+    command = ["sh", "-c", f"exec {sys.executable} -m steer.main {line}"]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=30, **options)
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "out"),
+    [("logs web-1 >&-", 0, ""), ("exec web-1 -- fail >&-", 3, ""), ("exec -it web-1 -- fail <&- 2>&-", 3, "fail\n")],
+)
+def test_closed_standard_streams_are_like_the_null_device(
+    cluster: Cluster, shop: str, words: str, code: int, out: str
+) -> None:
+    done = _in_shell(cluster, f"-n {shop} {words}")
+    assert (done.returncode, done.stdout, "error" in done.stderr) == (code, out, False)
+
+
+def test_a_copy_that_fails_does_not_wait_for_more_input(cluster: Cluster, shop: str) -> None:
+    reading, writing = os.pipe()
+    with open(reading) as stdin, open(writing, "w"):  # noqa: PTH123
+        done = _in_shell(cluster, f"cp -n {shop} - nobody:/tmp", stdin=stdin)
+    assert done.returncode == 4
+
+
+def test_port_forward_ends_at_a_connection_to_a_deleted_pod(cluster: Cluster, shop: str) -> None:
+    process = cluster.start_process("port-forward", "web-1", ":80", "-n", shop)
+    try:
+        found = re.search(r":(\d+) -> 80", Reader(process).line())
+        cluster.steer("delete", "pod", "web-1", "-n", shop, "--force", "--grace-period=0")
+        with socket.create_connection(("127.0.0.1", int(found[1])), timeout=20):
+            _, err = process.communicate(timeout=20)
+        assert (process.returncode, "pod/web-1 is gone" in err) == (4, True)
+    finally:
+        process.kill()
+        process.communicate()

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import sys
-from collections.abc import AsyncIterator
 from pathlib import PurePath
 from typing import NamedTuple
 
@@ -16,6 +13,7 @@ from steer.args.params import Command
 from steer.errors import USAGE, CommandError
 from steer.output.results import print_note
 from steer.output.stream_writer import write_bytes
+from steer.terminal.standard_input import read_input
 
 EPILOG = """\b
 Examples:
@@ -30,7 +28,6 @@ The container's image must contain tar. Symbolic links are copied as links; from
 to a copied file. Nothing is written outside the target directory.
 """
 STREAM = "-"
-PIECE = 64 * 1024
 
 
 class Remote(NamedTuple):
@@ -85,7 +82,7 @@ def command(
             if end is not None:
                 where = {"namespace": end.namespace, "container": container}
                 if source == STREAM:
-                    await file_copy.stream_to(api, end.pod, _input(), end.path, **where)
+                    await file_copy.stream_to(api, end.pod, read_input(), end.path, **where)
                     return
                 done = await file_copy.copy_to(api, end.pod, source, end.path, preserve=not no_preserve, **where)
                 for text in done.left_out:
@@ -107,8 +104,3 @@ def command(
 
 def _warn(text: str) -> None:
     print_note(f"warning: {text}")
-
-
-async def _input() -> AsyncIterator[bytes]:
-    while piece := await asyncio.to_thread(sys.stdin.buffer.read, PIECE):
-        yield piece

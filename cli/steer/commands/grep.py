@@ -11,7 +11,7 @@ import click
 
 from steer.args import session
 from steer.args.params import DURATION, Command
-from steer.errors import FAILED, USAGE, CommandError
+from steer.errors import FAILED, USAGE, CommandError, report_errors
 from steer.output import color
 from steer.output.results import print_note
 
@@ -101,7 +101,9 @@ def command(
         return lines, last
 
     lines, last = session.run(ctx, namespace, work)
-    _print(lines, with_prefix=not no_prefix, with_namespace=all_namespaces)
+    # click would turn the end of the pipe's reader into a failure.
+    with report_errors():
+        _print(lines, with_prefix=not no_prefix, with_namespace=all_namespaces)
     if not lines:
         print_note("No matching lines found")
     if last is not None and last.has_older:

@@ -220,10 +220,18 @@ async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool,
 
 
 async def _lines(api: Api, request: Any) -> AsyncIterator[list[bytes]]:
-    """Yield the complete lines of a log as they arrive; a newline is added to the last one if missing."""
+    """Yield the complete lines of a log as they arrive; a newline is added to the last one if missing.
+
+    A line is broken when it exceeds `LINE_BYTES_MAX`.
+    """
+    from steersman.streams.lines import LINE_BYTES_MAX
+
     rest = b""
     async for piece in api.pods.rpc.logs(request):
         *whole, rest = (rest + piece).split(b"\n")
+        if len(rest) > LINE_BYTES_MAX:
+            whole.append(rest[:LINE_BYTES_MAX])
+            rest = rest[LINE_BYTES_MAX:]
         if whole:
             yield [line + b"\n" for line in whole]
     if rest:

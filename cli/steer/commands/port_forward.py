@@ -10,7 +10,7 @@ import click
 
 from steer.args import session
 from steer.args.params import Command, pod_timeout_option
-from steer.errors import USAGE, CommandError, describe_api_error, print_error
+from steer.errors import NOT_FOUND, USAGE, CommandError, describe_api_error, print_error
 from steer.suggestions import did_you_mean
 
 if TYPE_CHECKING:
@@ -89,28 +89,34 @@ def command(ctx: click.Context, what: str, forwards: tuple[str, ...], address: s
             service = await api.services.get(name, namespace=api.namespace)
         if pod.status.phase in ("Succeeded", "Failed"):
             raise CommandError(f"pod/{pod.metadata.name} is not running: {pod.status.phase}")
+        gone: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         async with AsyncExitStack() as stack:
             for local, remote in pairs:
                 port = port_of(pod, service, remote)
                 # For a Service, the default local port is the service port, not the target port.
                 same = int(remote) if remote.isdecimal() else port
                 for where in addresses:
-                    bound = await _listen(api, stack, pod, port, where, same if local is None else local)
+                    bound = await _listen(api, stack, pod, port, where, same if local is None else local, gone)
                     shown = f"[{where}]" if ":" in where else where
                     click.echo(f"Forwarding from {shown}:{bound} -> {port}")
-            await asyncio.Event().wait()
+            await gone
 
     session.run(ctx, namespace, work)
 
 
-async def _listen(api: Api, stack: AsyncExitStack, pod: Any, port: int, address: str, local: int) -> int:
-    """Listen on a local port until the stack is closed; return the port."""
+async def _listen(
+    api: Api, stack: AsyncExitStack, pod: Any, port: int, address: str, local: int, gone: asyncio.Future[None]
+) -> int:
+    """Listen on a local port until the stack is closed; return the port. `gone` fails when the pod is not found."""
     from steersman import errors
 
     name = pod.metadata.name
 
     def failed(error: errors.ApiError) -> None:
-        print_error(f"connection to port {port} of {name}: {describe_api_error(error)[0]}")
+        if not isinstance(error, errors.NotFound):
+            print_error(f"connection to port {port} of {name}: {describe_api_error(error)[0]}")
+        elif not gone.done():
+            gone.set_exception(CommandError(f"pod/{name} is gone: {error.message}", NOT_FOUND))
 
     forward = api.pods.port_forward(
         name, port, namespace=api.namespace, local_port=local, address=address, on_error=failed

@@ -3,15 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import os
-import select
 import shutil
 import signal
-import stat
 import sys
-import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from typing import Any
 
@@ -19,8 +14,7 @@ from steersman.core.v1.pod_pb2 import TerminalSize
 
 from steer.output.results import print_note
 from steer.output.stream_writer import write_bytes
-
-PIECE = 32 * 1024
+from steer.terminal.standard_input import read_input
 
 
 async def run_session(
@@ -77,63 +71,11 @@ async def run_session(
 
 async def _read_stdin(requests: asyncio.Queue[Any], request: type[Any]) -> None:
     """Forward standard input as it arrives."""
-    try:
-        descriptor = sys.stdin.fileno()
-    except (AttributeError, ValueError, OSError):
-        # Standard input is closed.
-        pass
-    else:
-        while piece := await _next_piece(descriptor):
-            requests.put_nowait(request(stdin=piece))
-            # Read no faster than the process does.
-            await requests.join()
+    async for piece in read_input():
+        requests.put_nowait(request(stdin=piece))
+        # Read no faster than the process does.
+        await requests.join()
     requests.put_nowait(request(stdin_eof=True))
-
-
-async def _next_piece(descriptor: int) -> bytes:
-    """Return the next input without blocking the event loop; nothing at its end."""
-    try:
-        await _until_readable(descriptor)
-    except NotImplementedError:
-        # The event loop of Windows polls no files.
-        return await _read_in_thread(descriptor)
-    except OSError:
-        # epoll and kqueue refuse devices that are always readable, such as /dev/null.
-        await asyncio.sleep(0)
-    return _read(descriptor)
-
-
-async def _until_readable(descriptor: int) -> None:
-    # epoll refuses regular files, and kqueue does not report their end.
-    if stat.S_ISREG(os.fstat(descriptor).st_mode):
-        await asyncio.sleep(0)
-        return
-    loop, ready = asyncio.get_running_loop(), asyncio.Event()
-    loop.add_reader(descriptor, ready.set)
-    try:
-        await ready.wait()
-        # Another process may have taken the input. A read without input would block the session.
-        while not select.select([descriptor], [], [], 0)[0]:
-            ready.clear()
-            await ready.wait()
-    finally:
-        loop.remove_reader(descriptor)
-
-
-async def _read_in_thread(descriptor: int) -> bytes:
-    """Read in a daemon thread: the exit would wait for one of an executor until input arrives."""
-    piece: Future[bytes] = Future()
-    piece.set_running_or_notify_cancel()
-    threading.Thread(target=lambda: piece.set_result(_read(descriptor)), daemon=True).start()
-    return await asyncio.wrap_future(piece)
-
-
-def _read(descriptor: int) -> bytes:
-    try:
-        return os.read(descriptor, PIECE)
-    except OSError:
-        # The terminal was closed, for example.
-        return b""
 
 
 @contextmanager

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import socket
+import struct
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Self
@@ -23,6 +26,7 @@ class Connection:
         """Create a connection over a call that has not started."""
         self._duplex = duplex
         self._first = b""
+        self._is_at_end = False
 
     async def __aenter__(self) -> Self:
         try:
@@ -61,10 +65,21 @@ class Connection:
         if self._first:
             data, self._first = self._first, b""
             return data
-        while (answer := await self._duplex.read()) is not None:
-            if answer.data:
+        while not self._is_at_end:
+            answer = await self._duplex.read()
+            self._is_at_end = answer is None or answer.eof
+            if answer is not None and answer.data:
                 return bytes(answer.data)
         return b""
+
+    async def wait_closed(self) -> None:
+        """Wait until the port has ended its data and received all of ours, which `write_eof` ends. Discards its data.
+
+        Raises:
+            ApiError: the connection was lost.
+        """
+        while await self._duplex.read() is not None:
+            continue
 
 
 class Forward:
@@ -129,17 +144,14 @@ class Forward:
         self._relays.add(task)
         try:
             async with self._dial() as connection:
-                sending = asyncio.create_task(_send_all(reader, connection))
                 try:
-                    while data := await connection.read():
-                        writer.write(data)
-                        await writer.drain()
-                finally:
-                    sending.cancel()
-                    await asyncio.gather(sending, return_exceptions=True)
+                    await _relay(reader, writer, connection)
+                except errors.ApiError:
+                    _reset(writer)
+                    raise
         except errors.ApiError as error:
             self._on_error(error)
-        except (ConnectionError, asyncio.CancelledError):
+        except (OSError, asyncio.CancelledError):
             # The local client disconnected, or the port was closed: close the connection to the pod.
             pass
         finally:
@@ -151,8 +163,44 @@ def _log_error(error: errors.ApiError) -> None:
     log.warning("forwarded connection failed", error=error.message)
 
 
+async def _relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, connection: Connection) -> None:
+    """Copy data in both directions, until both have ended or one side has failed."""
+    sending = asyncio.create_task(_send_all(reader, connection))
+    receiving = asyncio.create_task(_receive_all(connection, writer))
+    try:
+        await asyncio.wait({sending, receiving}, return_when=asyncio.FIRST_COMPLETED)
+        if sending.done():
+            sending.result()
+        await receiving
+    finally:
+        sending.cancel()
+        receiving.cancel()
+        await asyncio.gather(sending, receiving, return_exceptions=True)
+
+
 async def _send_all(reader: asyncio.StreamReader, connection: Connection) -> None:
-    with suppress(ConnectionError, errors.ApiError):
-        while data := await reader.read(PIECE):
-            await connection.write(data)
-        await connection.write_eof()
+    """Send the client's data to the pod. Raises OSError if the client has reset its connection."""
+    while True:
+        data = await reader.read(PIECE)
+        try:
+            await (connection.write(data) if data else connection.write_eof())
+        except (BrokenPipeError, errors.ApiError):
+            # Reading tells how the stream has ended, after the data that is still on its way.
+            return
+        if not data:
+            return
+
+
+async def _receive_all(connection: Connection, writer: asyncio.StreamWriter) -> None:
+    while data := await connection.read():
+        writer.write(data)
+        await writer.drain()
+    writer.write_eof()
+    await connection.wait_closed()
+
+
+def _reset(writer: asyncio.StreamWriter) -> None:
+    """Make the close of a connection a reset, so that the client does not take the data so far for complete."""
+    linger = struct.pack("HH" if os.name == "nt" else "ii", 1, 0)
+    with suppress(OSError):
+        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
