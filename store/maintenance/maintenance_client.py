@@ -7,6 +7,7 @@ import threading
 from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import grpc
 from etcd.kv_pb2 import Event
@@ -139,7 +140,12 @@ def alarms(member: grpc.Channel) -> list[str]:
     if not status.errors:
         return []
     known = _cluster(member, "MemberList", MemberListRequest(), MemberListResponse).members
-    return describe_alarms(status.errors, {each.ID: each.name for each in known})
+    return describe_alarms(status.errors, {each.ID: _name(each) for each in known})
+
+
+def _name(member: Member) -> str:
+    hosts = [urlsplit(url).hostname for url in member.clientURLs]
+    return f"{member.name} at {hosts[0]}" if hosts else member.name
 
 
 def add_member(member: grpc.Channel, peer_url: str, *, is_learner: bool) -> Member:

@@ -184,18 +184,6 @@ class PySyncObjNode(SyncObj):  # type: ignore[misc]
         finally:
             self._may_append = True
 
-    def commit_alone(self, durable_index: int) -> bool:
-        """Commit and apply the durable entries without a new one, if this is the only voter; return whether it is.
-
-        No other member can be elected and replace them.
-        """
-        if not self.is_single_voter or len(self._members().voters()) > 1:
-            return False
-        self._SyncObj__raftCommitIndex = max(self._SyncObj__raftCommitIndex, durable_index)
-        self._SyncObj__applyLogEntries()
-        self._refresh_configuration()
-        return True
-
     def receive(self, sender: Node, message: dict[str, Any]) -> None:
         """Handle a message of another member. Raises LogConflict."""
         if message["type"] == "append_entries":

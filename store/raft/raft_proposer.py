@@ -135,7 +135,6 @@ class RaftProposer(Proposer):
         self._disks = FullDisks(self.node, transport, clock)
         self._is_blocked = False
         self._is_space_check_due = False
-        self._has_applied_all = False
         self._handover: asyncio.Task[None] | None = None
         self._durable_index = 0
         self._when_durable: list[Callable[[], None]] = []
@@ -193,7 +192,7 @@ class RaftProposer(Proposer):
         if not node.is_voter:
             raise NotSupportedForLearner
         # A single voter applies every change before it acknowledges it.
-        if node.is_single_voter and (node.has_committed_in_term or self._has_applied_all):
+        if node.is_single_voter and node.has_committed_in_term:
             return
         if self._is_blocked:
             raise MemberDiskFull
@@ -332,7 +331,10 @@ class RaftProposer(Proposer):
     # -- the cycle ---------------------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Join the cluster. A single voter elects itself at once."""
+        """Join the cluster. A single voter elects itself at once.
+
+        It commits its log in the same tick, before the first sync, and so serves reads even if the disk is full.
+        """
         self._disks.set_own(self._journal.is_full)
         if self.node.is_single_voter:
             self.node.campaign()
@@ -426,7 +428,6 @@ class RaftProposer(Proposer):
         self._queue.fail_all(RequestTimeout())
         self._follower_reads.fail(MemberDiskFull())
         self._leader_reads.fail(MemberDiskFull())
-        self._has_applied_all = self.node.commit_alone(self._journal.durable_index)
 
     def _commit_during_sync(self) -> None:
         """Answer the callers of earlier entries, which would otherwise wait for the sync of later ones."""
@@ -481,7 +482,6 @@ class RaftProposer(Proposer):
             if self._is_blocked:
                 self._on_frame_refused()
                 return
-            self._has_applied_all = False
             self._on_durable()
         except Exception as raised:
             self._fail_member(raised)

@@ -123,11 +123,6 @@ class DurableJournal(Journal):  # type: ignore[misc]
         """True if the disk lacked space at the last `sync`, which also finds out when it has some again."""
         return self._wal.is_full
 
-    @property
-    def durable_index(self) -> int:
-        """Index of the last entry that has been written."""
-        return self._unwritten[0][1] - 1 if self._unwritten else self.entries[-1][1]
-
     def sync(self) -> bool:
         """Write everything new as one frame. Return whether there was anything to write.
 

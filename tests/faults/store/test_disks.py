@@ -199,7 +199,7 @@ async def test_a_member_serves_reads_on_a_full_disk_and_resumes(tmpfs: Tmpfs, ha
         assert await alarmed(client) == [(await client.status()).header.member_id]
         with maintenance_client.channel(process.target, None) as channel:
             [line] = maintenance_client.alarms(channel)
-        assert "the disk of the member default is full" in line
+        assert "the disk of the member default at 127.0.0.1 is full" in line
 
         tmpfs.free()
         await eventually(lambda: accepts(client))
