@@ -50,7 +50,7 @@ class WatchServicer:
             stream.ready.set()
 
     async def watch(self, requests: AsyncIterator[bytes], context: Any) -> None:
-        """Serve a stream until the client closes it or the store stops.
+        """Serve a stream until the client cancels it or the store stops.
 
         Raises:
             NoLeader: the client requires a leader, and this member has lost it.
@@ -71,18 +71,22 @@ class WatchServicer:
         self, stream: WatchStream, requests: AsyncIterator[bytes], context: Any, leaderless: asyncio.Event
     ) -> None:
         self._streams.add(stream)
-        reading = asyncio.create_task(self._read(requests, stream))
+        taken = asyncio.Event()
+        reading = asyncio.create_task(self._read(requests, stream, taken))
         notifying = asyncio.create_task(self._notify(stream))
         try:
             while not self._closing.is_set():
                 if leaderless.is_set():
                     raise NoLeader
                 if answers := stream.take():
+                    taken.set()
                     await context.write_all(answers)
                     continue
                 if reading.done() and not stream.ready.is_set():
                     reading.result()
-                    return
+                    # The watches of a client that has closed its side go on.
+                    if not stream:
+                        return
                 await stream.ready.wait()
         finally:
             self._streams.discard(stream)
@@ -92,10 +96,14 @@ class WatchServicer:
                 with contextlib.suppress(asyncio.CancelledError, Exception):
                     await task
 
-    async def _read(self, requests: AsyncIterator[bytes], stream: WatchStream) -> None:
+    async def _read(self, requests: AsyncIterator[bytes], stream: WatchStream, taken: asyncio.Event) -> None:
         try:
             async for request in requests:
                 stream.handle(WatchRequest.FromString(request))
+                # Flow control holds back a client that does not read its responses.
+                while stream.is_backlogged:
+                    taken.clear()
+                    await taken.wait()
         finally:
             stream.ready.set()
 

@@ -22,6 +22,7 @@ EMPTY_RANGE = "mvcc: watcher range is empty"
 FRAGMENT_BYTES = 1024 * 1024
 # Approximate size of the responses that `take` returns together.
 BATCH_BYTES = 32 * 1024
+CONTROL_RESPONSES_MAX = 128
 
 
 class WatchStream:
@@ -49,6 +50,10 @@ class WatchStream:
         self._watchers: dict[int, Watcher] = {}
         self._notify: dict[int, bool] = {}
         self._fragmented: set[int] = set()
+        # Watches that a compaction has ended. As in etcd, their IDs are in use until the client cancels them.
+        self._compacted: set[int] = set()
+        # Start revisions that the store has not reached.
+        self._future_starts: dict[int, int] = {}
         self._next_identifier = 0
         self._control_responses: deque[WatchResponse] = deque()
         self._waking: deque[Watcher] = deque()
@@ -57,6 +62,11 @@ class WatchStream:
 
     def __len__(self) -> int:
         return len(self._watchers)
+
+    @property
+    def is_backlogged(self) -> bool:
+        """True if no further request should be handled before the next `take`."""
+        return len(self._control_responses) >= CONTROL_RESPONSES_MAX
 
     # -- requests ----------------------------------------------------------------------------------------------
 
@@ -90,6 +100,8 @@ class WatchStream:
         )
         watcher.synced = watcher.next_revision > revision
         self._watchers[identifier] = watcher
+        if request.start_revision > revision + 1:
+            self._future_starts[identifier] = request.start_revision
         if request.progress_notify:
             self._notify[identifier] = True
         if request.fragment:
@@ -102,21 +114,25 @@ class WatchStream:
     def _refusal(self, key: bytes, request: WatchCreateRequest) -> str | None:
         if request.start_revision < 0:
             return COMPACTED
-        if request.watch_id in self._watchers and request.watch_id != 0:
-            return ID_TAKEN
         if request.range_end not in (b"", b"\0") and key >= request.range_end:
             return EMPTY_RANGE
+        if request.watch_id and self._is_in_use(request.watch_id):
+            return ID_TAKEN
         return None
 
+    def _is_in_use(self, identifier: int) -> bool:
+        return identifier in self._watchers or identifier in self._compacted
+
     def _free_identifier(self) -> int:
-        while self._next_identifier in self._watchers:
+        while self._is_in_use(self._next_identifier):
             self._next_identifier += 1
         identifier = self._next_identifier
         self._next_identifier += 1
         return identifier
 
     def _cancel(self, identifier: int) -> None:
-        if self._drop(identifier):
+        if self._drop(identifier) or identifier in self._compacted:
+            self._compacted.discard(identifier)
             self._respond(watch_id=identifier, canceled=True)
 
     def _drop(self, identifier: int) -> bool:
@@ -126,6 +142,7 @@ class WatchStream:
         self._hub.remove(watcher)
         self._notify.pop(identifier, None)
         self._fragmented.discard(identifier)
+        self._future_starts.pop(identifier, None)
         return True
 
     def _respond(self, **fields: object) -> None:
@@ -150,12 +167,24 @@ class WatchStream:
 
     def notify_progress(self) -> None:
         """Queue a progress notification for each watch that wants them and has had no event since the last call."""
+        if self.is_backlogged:
+            return
+        waiting = self._not_started()
         for identifier, quiet in self._notify.items():
             watcher = self._watchers[identifier]
-            if quiet and watcher.synced and not watcher.queued:
+            if quiet and watcher.synced and not watcher.queued and identifier not in waiting:
                 self._respond(watch_id=identifier)
             self._notify[identifier] = True
         self.ready.set()
+
+    def _not_started(self) -> dict[int, int]:
+        """Return the watches that start after the next revision.
+
+        They get no progress: a client resumes after the revision of its last response, which would be too early.
+        """
+        following = self._keyspace().revision + 1
+        self._future_starts = {watch: start for watch, start in self._future_starts.items() if start > following}
+        return self._future_starts
 
     def take(self, size: int = BATCH_BYTES) -> list[bytes]:
         """Return the next responses, serialized and in order, about `size` bytes; empty if there is nothing to send.
@@ -182,8 +211,9 @@ class WatchStream:
         self.ready.clear()
         if self._progress_requested:
             self._progress_requested = False
-            header = self._header(self._keyspace().revision)
-            answers.append(WatchResponse(header=header, watch_id=NO_WATCH).SerializeToString())
+            if not self._not_started():
+                header = self._header(self._keyspace().revision)
+                answers.append(WatchResponse(header=header, watch_id=NO_WATCH).SerializeToString())
         return answers
 
     def _write_events(self, watcher: Watcher, answers: list[bytes], keyspace: Keyspace, newest: bytes) -> int:
@@ -196,12 +226,8 @@ class WatchStream:
             events = watcher.take(keyspace)
         except Compacted as error:
             self._drop(identifier)
-            self._respond(
-                watch_id=identifier,
-                canceled=True,
-                compact_revision=error.compact_revision,
-                cancel_reason=COMPACTED,
-            )
+            self._compacted.add(identifier)
+            self._respond(watch_id=identifier, canceled=True, compact_revision=error.compact_revision)
             return 0
         synced = watcher.synced
         if not synced:

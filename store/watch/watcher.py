@@ -58,7 +58,7 @@ class Watcher:
             queued: whether the stream has this watcher in its queue; maintained by the stream.
         """
         self.identifier = identifier
-        self.name = b"\x10" + varint(identifier) if identifier else b""
+        self.name = b"\x10" + varint(identifier % 2**64) if identifier else b""
         self.queued = False
         self.key_range = key_range
         self.next_revision = next_revision

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import AsyncIterator, Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -13,23 +11,14 @@ from apiserver import errors
 from apiserver.storage.etcd import EtcdStorage, open_channels
 from apiserver.storage.memory import MemoryStorage
 from tests.store.process import StoreProcess, free_port
+from tests.support.etcd import run_etcd
 from tests.support.eventually import eventually
 
 
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    folder: Path = tmp_path_factory.mktemp("etcd")
-    client, peer = f"http://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
-    command = ["etcd", "--data-dir", str(folder / "data"), "--listen-client-urls", client]
-    command += ["--advertise-client-urls", client, "--listen-peer-urls", peer]
-    command += ["--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"]
-    with (folder / "log").open("wb") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log)
-    try:
-        yield client
-    finally:
-        process.kill()
-        process.wait()
+    with run_etcd(tmp_path_factory.mktemp("etcd")) as url:
+        yield url
 
 
 @pytest.fixture(scope="module")

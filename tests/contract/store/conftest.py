@@ -1,9 +1,9 @@
-"""The etcd services on each `Proposer`."""
+"""The etcd services on each `Proposer`. Some modules also run on real etcd."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
 import pytest
@@ -17,6 +17,7 @@ from store.services import EtcdServices
 from store.state_machine import StateMachine
 from tests.store.client import Client
 from tests.store.process import identity
+from tests.support.etcd import run_etcd
 from tests.support.store_config import config
 
 
@@ -34,11 +35,33 @@ def quota() -> int:
     return 2**31
 
 
+@pytest.fixture(scope="module")
+def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with run_etcd(tmp_path_factory.mktemp("etcd"), "--experimental-watch-progress-notify-interval=200ms") as url:
+        yield url.removeprefix("http://")
+
+
 @pytest.fixture(params=["memory", "pysyncobj"])
-async def client(request: pytest.FixtureRequest, tmp_path: Path, quota: int) -> AsyncIterator[Client]:
-    """A client of a new store."""
+def implementation(request: pytest.FixtureRequest) -> str:
+    """The store under test. A module can override it to add "etcd"."""
+    return request.param
+
+
+@pytest.fixture
+async def client(
+    request: pytest.FixtureRequest, implementation: str, tmp_path: Path, quota: int
+) -> AsyncIterator[Client]:
+    """A client of an empty store."""
+    if implementation == "etcd":
+        made = Client(request.getfixturevalue("etcd"))
+        try:
+            await made.delete(b"\0", b"\0")
+            yield made
+        finally:
+            await made.close()
+        return
     running: EtcdServices | Store
-    if request.param == "memory":
+    if implementation == "memory":
         whose = identity()
         replica = Replica(StateMachine(Members(whose.members)))
         running = EtcdServices(

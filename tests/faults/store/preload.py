@@ -18,6 +18,25 @@ _NO_SYNC = """\
 import os
 os.fsync = os.fdatasync = lambda descriptor: None
 """
+DELAY = "delay"
+_SLOW_SYNC = """\
+import os, pathlib, time
+def slow(descriptor, sync=os.fdatasync):
+    delay = pathlib.Path({delay!r})
+    time.sleep(float(delay.exists() and delay.read_text() or 0.005))
+    sync(descriptor)
+os.fdatasync = slow
+"""
+
+
+def slow_disk(place: Path) -> dict[str, str]:
+    """Return environment variables with which a sync takes the seconds in the file DELAY of a new directory.
+
+    Without the file it takes long enough to run in a thread, so that the member still responds when it stalls.
+    """
+    place.mkdir()
+    (place / "sitecustomize.py").write_text(_SLOW_SYNC.format(delay=str(place / DELAY)))
+    return {"PYTHONPATH": os.pathsep.join(filter(None, [str(place), os.environ.get("PYTHONPATH")]))}
 
 
 def environment(folder: Path, *, syncs: bool = True) -> dict[str, str]:

@@ -63,3 +63,16 @@ def test_fault_runs_detect_bugs(lab: FaultyNetwork, tmp_path: Path, bug: Bug) ->
             assert bug.message in output
             return
     pytest.fail("no run out of 20 detected the bug")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fault", ["receives-nothing", "sends-nothing", "slow-disk", "stalled-disk"])
+@pytest.mark.parametrize("role", ["leader", "follower"])
+def test_the_apiserver_leaves_a_watch_that_falls_behind(
+    lab: FaultyNetwork, tmp_path: Path, role: str, fault: str
+) -> None:
+    command = lab.program("-m", "tests.faults.store.lagging_watch", str(tmp_path), lab.name, role, fault)
+    try:
+        subprocess.run(command, cwd=ROOT, timeout=60, check=True)
+    finally:
+        lab.end_processes()

@@ -346,3 +346,19 @@ async def test_a_leader_that_was_deposed_answers_no_read(bench: Bench) -> None:
     await turns()
     assert bench.node.state == raft.FOLLOWER and not read_records.done()
     read_records.cancel()
+
+
+async def test_a_leader_whose_sync_hangs_reports_no_leader(tmp_path: Path) -> None:
+    bench = Bench(tmp_path, (ME, FRIEND, OTHER))
+    await bench.lead()
+    bench.syncer.holds = True
+    put = bench.put()
+    await eventually(lambda: bench.syncer.held)
+    assert bench.member.status().is_leader
+    bench.now_s += 3 * TIMING.election_s
+    assert not bench.member.status().leader
+    bench.acknowledge(FRIEND, bench.node.last_index)
+    await turns()
+    assert bench.transport.dropped["disk full or stalled"] == 1
+    put.cancel()
+    bench.member.stop()
