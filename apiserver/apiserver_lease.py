@@ -17,6 +17,7 @@ from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.rules import heartbeats
+from steersman.running_time import RunningClock, boot_time
 from steersman.selectors import of_map
 
 from apiserver import errors
@@ -83,6 +84,9 @@ class ApiserverLease:
         self._lost: dict[str, float] = {}
         self._changed = asyncio.Event()
         self._renewed_at_s = float("-inf")
+        # Runs while renewals of this apiserver arrive in its cache. Without them, no others can be expected there.
+        self._observing_clock = RunningClock(clock.monotonic, self._renew_s)
+        self._observed_s = 0.0
         # By name of an apiserver's lease: its last version, and when this apiserver saw that.
         self._others: dict[str, tuple[int, float]] = {}
         # By address in the Service `kubernetes` that has no lease: since when this apiserver has seen that.
@@ -94,6 +98,8 @@ class ApiserverLease:
         leases.cache.observe(self._observe)
 
     def _observe(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
+        if new is not None and new.name == self._name:
+            self._observed_s = self._observing_clock()
         last = self._last_written
         if new is None:
             if last is not None and old is not None and old.revision == last.revision:
@@ -119,7 +125,7 @@ class ApiserverLease:
         if not self._connected[node]:
             del self._connected[node]
             if is_silent:
-                self._lost[node] = self._clock.monotonic()
+                self._lost[node] = boot_time(self._clock)
             self._changed.set()
 
     async def run(self) -> None:
@@ -140,7 +146,7 @@ class ApiserverLease:
             with suppress(TimeoutError):
                 async with asyncio.timeout(self._renew_s):
                     await self._changed.wait()
-                    since_s = self._clock.monotonic() - self._renewed_at_s
+                    since_s = boot_time(self._clock) - self._renewed_at_s
                     await self._clock.sleep(max(BATCH_S, PAUSE_S - since_s))
 
     def is_current(self) -> bool:
@@ -149,7 +155,7 @@ class ApiserverLease:
         An apiserver that lost the store must not confirm heartbeats: the other apiservers take it for failed, and its
         nodes for lost.
         """
-        return self._clock.monotonic() - self._renewed_at_s < self._expire_s
+        return boot_time(self._clock) - self._renewed_at_s < self._expire_s
 
     async def may_confirm(self, node: str) -> bool:
         """Return whether a heartbeat that has just arrived may be confirmed.
@@ -167,7 +173,7 @@ class ApiserverLease:
         return node in self._last_connected
 
     async def _write(self) -> None:
-        now_s = self._clock.monotonic()
+        now_s = boot_time(self._clock)
         for node in [node for node, since_s in self._lost.items() if now_s - since_s > FORGET_LOST_S]:
             del self._lost[node]
 
@@ -202,7 +208,7 @@ class ApiserverLease:
 
     async def _remove_failed(self) -> None:
         """Delete the leases of failed apiservers, and their endpoints from the Service `kubernetes`."""
-        now_s = self._clock.monotonic()
+        now_s = self._observed_s
         entries = {entry.name: entry for _, entry in self._leases.cache.select(_LEASES)}
         known = {name: self._others.get(name, (0, now_s)) for name in entries}
         self._others = {
@@ -223,7 +229,7 @@ class ApiserverLease:
 
     async def _remove_unleased(self) -> None:
         """Remove endpoints that have long had no lease, such as the endpoints of 33aeb18, which wrote none."""
-        now_s = self._clock.monotonic()
+        now_s = self._observed_s
         leased = {Lease.FromString(entry.data).spec.holder_identity for _, entry in self._leases.cache.select(_LEASES)}
         self._unleased = {each: self._unleased.get(each, now_s) for each in self._listed_addresses() - leased}
         if gone := {each for each, since_s in self._unleased.items() if now_s - since_s > self._failed_s}:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator
 from typing import Any
 
 import grpc
 from steersman.core.v1.node_pb2 import NodeHeartbeatRequest, NodeHeartbeatResponse
 from steersman.rules.heartbeats import INTERVAL_MAX_S, INTERVAL_S, MISSING_MAX
+from steersman.running_time import RunningTimeout
 
 from apiserver import errors
 from apiserver.apiserver_lease import ApiserverLease
@@ -51,7 +51,7 @@ class HeartbeatHandlers:
         try:
             while await self._lease.may_confirm(node):
                 yield response
-                async with asyncio.timeout(MISSING_MAX * interval_s):
+                async with RunningTimeout(MISSING_MAX * interval_s):
                     if await anext(requests, None) is None:
                         return
             raise errors.StorageUnavailable("this apiserver cannot renew its lease")

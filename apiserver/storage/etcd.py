@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from operator import attrgetter
 from pathlib import Path
@@ -14,6 +14,7 @@ from typing import Any, NoReturn
 import grpc
 from etcd import kv_pb2, rpc_pb2
 from steersman.retry import Backoff
+from steersman.running_time import RunningTimeout
 from steersman.server.tls import client_context
 from steersman.transport import Channel, ChannelOptions, open_channel
 from typing_extensions import override
@@ -355,7 +356,7 @@ class EtcdStorage(Storage):
         seen = revision
         try:
             while True:
-                async with asyncio.timeout(silence_s):
+                async with RunningTimeout(silence_s) if silence_s else nullcontext():
                     response = await anext(responses, None)
                 if response is None:
                     raise errors.StorageUnavailable("the store ended a watch")

@@ -13,6 +13,7 @@ from typing import Protocol
 import structlog
 from google.protobuf.message import Message
 from steersman.clock import Clock
+from steersman.running_time import RunningClock
 
 from netproxy.announcer.candidates import Candidacy
 from netproxy.rules.arguments import AddressArgument
@@ -68,6 +69,8 @@ class Announcer:
         """
         self.candidacies = candidacies
         self._clock = clock
+        # A node that has stalled has asked no rival meanwhile.
+        self._now = RunningClock(clock.monotonic, INTERVAL_S)
         self._hold = hold
         self._release = release
         self._event = event
@@ -79,7 +82,7 @@ class Announcer:
     def answered(self, address: AddressArgument) -> None:
         """Record that a node is there."""
         if address in self._seen:
-            self._seen[address] = self._clock.monotonic()
+            self._seen[address] = self._now()
 
     async def run(self, link: NeighbourLink, held: set[AddressArgument]) -> None:
         """Run until cancelled. The node keeps its addresses afterwards.
@@ -95,7 +98,7 @@ class Announcer:
 
     async def step(self, link: NeighbourLink) -> None:
         """Ask the rivals, and take over or give back addresses."""
-        now = self._clock.monotonic()
+        now = self._now()
         wanted = self.candidacies()
         rivals = {rival for each in wanted for rival in each.rivals}
         # A new rival has time to answer first.

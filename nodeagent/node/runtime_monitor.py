@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 import structlog
 from steersman.clock import Clock
+from steersman.running_time import RunningClock
 
 from nodeagent.config import AgentConfig
 from nodeagent.cri.runtime import RuntimeService
@@ -19,6 +20,8 @@ from nodeagent.node.conditions import NO_POD_CIDR
 log = structlog.get_logger(__name__)
 
 NETWORK_SETTLE_S = 0.3
+# Allowance for an observation of a runtime that hangs. Longer gaps between observations are stalls of the agent.
+CALL_S = 5.0
 _NOT_READY = "container runtime network not ready"
 NO_NETWORK = f"{_NOT_READY}: {NO_POD_CIDR}: no pod CIDR assigned"
 
@@ -53,6 +56,7 @@ class RuntimeMonitor:
         self._config = config
         self._clock = clock
         self._proxy = ProxyProblems(config.netproxy_address)
+        self._running_clock = RunningClock(clock.monotonic, config.status_update_s + CALL_S)
         self._seen_at = float("-inf")
         self._network_settles_at = float("-inf")
         self.network_ready = asyncio.Event()
@@ -79,10 +83,10 @@ class RuntimeMonitor:
         """Return the state of the runtime, for a node with these pod CIDRs."""
         try:
             state = await self._ask(cidrs)
-            self._seen_at = self._clock.monotonic()
+            self._seen_at = self._running_clock()
         except RuntimeFailedError as error:
             # Tolerate short outages of the runtime, so that the node keeps its pods.
-            is_down = self._clock.monotonic() - self._seen_at > self._config.runtime_grace_s
+            is_down = self._running_clock() - self._seen_at > self._config.runtime_grace_s
             problem = f"container runtime is down: {error.message}" if is_down else ""
             state = RuntimeState(problem=problem, network_problem="" if cidrs else NO_NETWORK)
         self.has_proxy_problems = False

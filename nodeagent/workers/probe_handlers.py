@@ -12,6 +12,7 @@ from urllib.parse import quote, urljoin, urlsplit
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.probe_pb2 import HTTPGetAction, HTTPHeader, LifecycleHandler, ProbeHandler, TCPSocketAction
 from steersman.meta.v1.values_pb2 import IntOrString
+from steersman.running_time import RunningTimeout
 
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError
@@ -35,7 +36,8 @@ class ProbeResult:
     Attributes:
         ok: True for success.
         message: output or error, for people.
-        is_conclusive: False if the runtime could not be asked, so that the result says nothing about the container.
+        is_conclusive: False if the runtime could not be asked or the agent stalled, so that the result says nothing
+            about the container.
     """
 
     ok: bool
@@ -94,13 +96,18 @@ class ProbeHandlers:
 
     @staticmethod
     async def _within(timeout_s: float, work: Awaitable[ProbeResult]) -> ProbeResult:
+        timeout = RunningTimeout(timeout_s)
         try:
-            async with asyncio.timeout(timeout_s):
-                return await work
+            async with timeout:
+                result = await work
         except TimeoutError:
-            return ProbeResult(False, f"no answer within {timeout_s:g} s")
+            result = ProbeResult(False, f"no answer within {timeout_s:g} s")
         except (OSError, ValueError, EOFError, asyncio.IncompleteReadError) as error:
-            return ProbeResult(False, str(error) or type(error).__name__)
+            result = ProbeResult(False, str(error) or type(error).__name__)
+        if not result.ok and timeout.has_stalled:
+            # The runtime, gRPC and the container have timeouts of their own, which ran on.
+            return ProbeResult(False, f"{result.message} (the node agent stalled meanwhile)", is_conclusive=False)
+        return result
 
     async def _common(
         self, handler: ProbeHandler | LifecycleHandler, target: ProbeTarget, timeout_s: float

@@ -117,7 +117,7 @@ class Prober:
                     field_path=f"spec.containers{{{container.name}}}",
                 )
             if not answer.is_conclusive:
-                # An outage of the runtime must not restart containers, or take them out of their Services.
+                # An outage of the runtime or the agent must not restart containers, or take them out of their Services.
                 continue
             tally = tally.after(answer.ok, cadence)
             failed = not tally.verdict and tally.run >= cadence.failure_threshold and not answer.ok

@@ -8,6 +8,7 @@ from collections.abc import Callable
 import structlog
 from etcd.log_pb2 import LeaseExpiry, Proposal
 from etcd.rpc_pb2 import LeaseCheckpointRequest
+from steersman.running_time import RunningClock
 
 from store.errors import LeaseNotFound, NotLeader, StoreError
 from store.lease.deadlines import Deadlines
@@ -32,7 +33,8 @@ class Lessor:
         """Subscribe to `replica` and `proposer`; `clock` returns monotonic seconds."""
         self._replica = replica
         self._proposer = proposer
-        self._clock = clock
+        # Renewals that arrive during a stall of this process are read only after it.
+        self._clock = RunningClock(clock, CHECK_INTERVAL_S)
         self._deadlines = Deadlines()
         self._is_leader = False
         self._checkpoint_at = 0.0
@@ -113,8 +115,10 @@ class Lessor:
 
     async def _revoke_expired(self) -> None:
         while self._is_leader and (expired := self._deadlines.expired(self._clock(), EXPIRE_BATCH)):
-            expiry = LeaseExpiry(IDs=expired, term=self._proposer.status().term)
-            await self._proposer.propose(kinds.LEASE_EXPIRY, expiry.SerializeToString())
+            # A proposal for each, so that each lease has a revision of its own, as in etcd. They share a log entry.
+            term = self._proposer.term
+            requests = (LeaseExpiry(IDs=[identifier], term=term).SerializeToString() for identifier in expired)
+            await asyncio.gather(*(self._proposer.propose(kinds.LEASE_EXPIRY, request) for request in requests))
 
     async def _checkpoint(self) -> None:
         now = self._clock()

@@ -105,6 +105,9 @@ async def test_a_node_answers_only_while_its_rivals_are_gone() -> None:
     await pass_time(10)
     assert not held
     alive.clear()
+    clock.time += 60
+    await announcer.step(link)
+    assert not held, "a stall of this node is not the silence of its rival"
     await pass_time(GONE_AFTER_S + INTERVAL_S)
     assert held == {ADDRESS} == {*link.announced} and events == [f"node n2 answers for {ADDRESS}"]
     await pass_time(1)

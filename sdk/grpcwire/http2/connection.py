@@ -18,6 +18,8 @@ log = logging.getLogger(__name__)
 # Send a PING after this many seconds without data from the peer, and close the connection if there is no reply in time.
 KEEPALIVE_S = 10.0
 KEEPALIVE_TIMEOUT_S = 5.0
+# A timer that is later than this shows that the process has stalled.
+STALL_S = 1.0
 # Close the connection when the peer leaves more than this unread.
 UNREAD_BYTES_MAX = 4 * 1024 * 1024
 FLUSH_BYTES = 16 * 1024
@@ -146,6 +148,9 @@ class Http2Connection(Http2State[CallT], asyncio.BufferedProtocol):
         if self._received:
             self._received = self._ping_sent = False
             pause = KEEPALIVE_S
+        elif self._ping_sent and self._timer is not None and self.loop.time() - self._timer.when() > STALL_S:
+            # This process was paused. The reply may be waiting in the socket.
+            pause = KEEPALIVE_TIMEOUT_S
         elif self._ping_sent:
             self.transport.abort()
             return

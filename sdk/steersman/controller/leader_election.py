@@ -2,7 +2,7 @@
 
 Clocks of different machines are not compared: a leader has failed when its Lease has not changed for the Lease's
 duration on this machine's clock. A leader that cannot renew its Lease steps down before the Lease expires for the
-others.
+others, even if its machine was suspended.
 
 A candidate that is likely the only one (`is_likely_alone`) takes the Lease for minutes, and marks it. A slow machine
 then keeps its leadership through stalls. Any other candidate removes the mark, upon which the leader returns to the
@@ -23,6 +23,7 @@ from steersman.clock import Clock, to_timestamp
 from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.log import get_logger
 from steersman.resource import ResourceClient
+from steersman.running_time import boot_time
 
 log = get_logger(__name__)
 
@@ -100,7 +101,7 @@ class LeaderElector:
         """Return whether this process holds an unexpired Lease."""
         share = self._election.renew_deadline_s / self._election.lease_duration_s
         deadline_s = share * self._duration_s(True) if self._is_uncontested else self._election.renew_deadline_s
-        return self._renewed is not None and self._clock.monotonic() - self._renewed < deadline_s
+        return self._renewed is not None and boot_time(self._clock) - self._renewed < deadline_s
 
     def _duration_s(self, is_uncontested: bool) -> float:
         return max(self._election.lease_duration_s, UNCONTESTED_DURATION_S if is_uncontested else 0.0)
@@ -109,7 +110,7 @@ class LeaderElector:
         """Acquire and renew the Lease until cancelled."""
         while True:
             led = self.leads()
-            started = self._clock.monotonic()
+            started = boot_time(self._clock)
             try:
                 held = await self._try()
             except errors.ApiError as error:
@@ -192,7 +193,7 @@ class LeaderElector:
         """
         if self._renewed is None or not self.leads():
             return
-        now = self._clock.monotonic()
+        now = boot_time(self._clock)
         left_s = (now if self._is_uncontested else self._renewed) + self._election.lease_duration_s - now
         self._renewed = None
         try:

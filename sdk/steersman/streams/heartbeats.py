@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import time
 from typing import Any
 
@@ -13,6 +12,7 @@ from steersman.core.v1.node_pb2 import NodeHeartbeatRequest, NodeHeartbeatRespon
 from steersman.log import get_logger
 from steersman.retry import Backoff
 from steersman.rules.heartbeats import INTERVAL_S, scaled
+from steersman.running_time import RunningTimeout
 from steersman.streams.duplex import Duplex
 
 log = get_logger(__name__)
@@ -68,7 +68,7 @@ class HeartbeatStream:
         sent_at_s = _uptime_s()
         await stream.open()
         while True:
-            async with asyncio.timeout(scaled(CONFIRM_S, self._interval_s)):
+            async with RunningTimeout(scaled(CONFIRM_S, self._interval_s)):
                 if await stream.read() is None:
                     return
             backoff.reset()
