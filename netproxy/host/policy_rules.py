@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
 
@@ -24,12 +25,11 @@ class NftPolicyRules(PolicyRules):
 
     @override
     async def apply(self, desired: Mapping[Family, FamilyIsolation]) -> None:
-        await nftables.apply(
-            "".join(
-                nft_policies.table_input(each.isolation, family, closes_link_local=each.closes_link_local)
-                for family, each in desired.items()
-            )
+        tables = (
+            nft_policies.table_input(each.isolation, family, closes_link_local=each.closes_link_local)
+            for family, each in desired.items()
         )
+        await nftables.apply("".join(await asyncio.to_thread(list, tables)))
 
     @override
     async def is_in_force(self, family: Family) -> bool:
@@ -46,8 +46,11 @@ class IptablesPolicyRules(PolicyRules):
     async def apply(self, desired: Mapping[Family, FamilyIsolation]) -> None:
         for family, each in desired.items():
             variant = Iptables(self._prefix, family)
-            chains = iptables_policies.chains(each.isolation, family, closes_link_local=each.closes_link_local)
-            if text := iptables_policies.restore_input(chains, await variant.save(iptables_policies.TABLE)):
+            chains = await asyncio.to_thread(
+                iptables_policies.chains, each.isolation, family, closes_link_local=each.closes_link_local
+            )
+            saved = await variant.save(iptables_policies.TABLE)
+            if text := await asyncio.to_thread(iptables_policies.restore_input, chains, saved):
                 await variant.restore(text)
 
     @override

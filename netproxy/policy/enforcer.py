@@ -113,7 +113,7 @@ class PolicyEnforcer:
                     await self._sync()
                     backoff.reset()
                     failures, self.problems = 0, ()
-                    # Large policies take seconds to compile, and the rules of Services must not wait all the time.
+                    # Large policies take long to compile, and must not use a whole core when pods change often.
                     await self._clock.sleep(self._clock.monotonic() - start)
                     await self._wait()
                 except ProgramError as error:
@@ -145,11 +145,15 @@ class PolicyEnforcer:
 
     async def _sync(self) -> None:
         objects = (self._policies.shared.list(), self._pods.shared.list(), self._namespaces.shared.list())
-        found = {family: compile_isolation(*objects, self._node_name, family) for family in self._families}
+        # In a thread, so that Services and announcements go on. Informers replace objects and change none.
+        found = {
+            family: await asyncio.to_thread(compile_isolation, *objects, self._node_name, family)
+            for family in self._families
+        }
         closed = {IPV6} if any(found.values()) else set()
         desired = {family: FamilyIsolation(found.get(family, Isolation()), family in closed) for family in self._tables}
         self._isolating = {family for family in self._tables if found.get(family) or family in closed}
-        if desired == self._installed:
+        if await asyncio.to_thread(_are_equal, desired, self._installed):
             return
         self._installed = None
         await self._rules.apply(desired)
@@ -159,6 +163,20 @@ class PolicyEnforcer:
             ingress=sum(len(each.ingress) for each in found.values()),
             egress=sum(len(each.egress) for each in found.values()),
         )
+
+
+def _are_equal(desired: Mapping[Family, FamilyIsolation], installed: Mapping[Family, FamilyIsolation] | None) -> bool:
+    """Compare pod by pod: one comparison of the whole would hold the interpreter's lock to its end."""
+    if installed is None:
+        return False
+    for family, (new, closes_link_local) in desired.items():
+        old = installed[family].isolation
+        if closes_link_local != installed[family].closes_link_local:
+            return False
+        for ours, theirs in ((new.ingress, old.ingress), (new.egress, old.egress)):
+            if ours.keys() != theirs.keys() or any(ours[address] != theirs[address] for address in ours):
+                return False
+    return True
 
 
 def _problem(error: ProgramError) -> str:

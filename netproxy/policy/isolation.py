@@ -22,6 +22,7 @@ from netproxy.rules.family import Family
 from netproxy.rules.service_ports import is_port
 
 INGRESS, EGRESS = "Ingress", "Egress"
+_PROTOCOLS = frozenset(Protocol)
 
 
 class PortRange(NamedTuple):
@@ -76,33 +77,74 @@ def _matcher(selector: Any) -> Callable[[Mapping[str, str]], bool]:
 class _PodEntry(NamedTuple):
     address: AddressArgument
     pod: Pod
+    labels: dict[str, str]
+
+
+class _PodGroup:
+    """The pods that a rule admits."""
+
+    def __init__(self, pods: dict[AddressArgument, Pod]) -> None:
+        self._pods = pods
+        self.addresses = frozenset(pods)
+        self._as_destinations: dict[tuple[bytes, ...], list[Admission]] = {}
+
+    def as_destination(self, wanted: Sequence[Any]) -> list[Admission]:
+        """Return the admissions of an egress rule. Names of ports are those of the peers, so pods may differ."""
+        key = _content(wanted)
+        if key not in self._as_destinations:
+            by_ports: defaultdict[tuple[PortRange, ...] | None, list[AddressArgument]] = defaultdict(list)
+            for address, pod in self._pods.items():
+                by_ports[_ports(wanted, pod)].append(address)
+            self._as_destinations[key] = [
+                Admission(frozenset(addresses), ports) for ports, addresses in by_ports.items() if ports is not None
+            ]
+        return self._as_destinations[key]
+
+
+def _content(messages: Iterable[Any]) -> tuple[bytes, ...]:
+    """Return a key that equal messages share."""
+    return tuple(each.SerializeToString(deterministic=True) for each in messages)
 
 
 class _Pods:
-    """All pods with an address of their own in an IP family, by namespace."""
+    """All pods with an address of their own in an IP family, by namespace. Equal selectors are evaluated once."""
 
     def __init__(self, pods: Iterable[Pod], namespaces: Iterable[Namespace], family: Family) -> None:
-        self._labels = {namespace.metadata.name: namespace.metadata.labels for namespace in namespaces}
+        self._labels = {namespace.metadata.name: dict(namespace.metadata.labels) for namespace in namespaces}
         self._pods: defaultdict[str, list[_PodEntry]] = defaultdict(list)
+        self._by_label: defaultdict[tuple[str, str, str], list[_PodEntry]] = defaultdict(list)
+        self._groups: dict[tuple[str, tuple[bytes, ...]], _PodGroup] = {}
         for pod in pods:
             addresses = [each.ip for each in pod.status.pod_ips] or [pod.status.pod_ip]
             address = next(filter(None, (address_of(text, family) for text in addresses)), None)
             if address is not None and not pod.spec.host_network and pod.status.phase not in FINISHED:
-                self._pods[pod.metadata.namespace].append(_PodEntry(address, pod))
+                namespace, entry = pod.metadata.namespace, _PodEntry(address, pod, dict(pod.metadata.labels))
+                self._pods[namespace].append(entry)
+                for key, value in entry.labels.items():
+                    self._by_label[namespace, key, value].append(entry)
 
-    def select(self, namespace: str, selector: Any) -> Iterator[_PodEntry]:
-        """Yield the pods of a namespace that a selector message matches."""
-        matches = _matcher(selector)
-        return (entry for entry in self._pods.get(namespace, ()) if matches(entry.pod.metadata.labels))
+    def select(self, namespaces: Iterable[str], selector: Any) -> Iterator[_PodEntry]:
+        """Yield the pods of some namespaces that a selector message matches."""
+        matches, required = _matcher(selector), list(selector.match_labels.items())
+        for namespace in namespaces:
+            indexed = (self._by_label.get((namespace, *label), []) for label in required)
+            candidates = min(indexed, key=len, default=self._pods.get(namespace, []))
+            yield from (entry for entry in candidates if matches(entry.labels))
 
-    def peers(self, peer: Any, namespace: str) -> Iterator[_PodEntry]:
-        """Yield the pods that a peer of a policy in a namespace stands for."""
-        names = [namespace]
-        if peer.HasField("namespace_selector"):
-            matches = _matcher(peer.namespace_selector)
-            names = [name for name in self._pods if matches(self._labels.get(name, {}))]
-        for name in names:
-            yield from self.select(name, peer.pod_selector)
+    def group(self, peers: Sequence[Any], namespace: str) -> _PodGroup:
+        """Return the pods that the peers of a policy in a namespace stand for."""
+        is_relative = not all(peer.HasField("namespace_selector") for peer in peers)
+        key = (namespace if is_relative else "", _content(peers))
+        if key not in self._groups:
+            found = (each for peer in peers for each in self.select(self._names(peer, namespace), peer.pod_selector))
+            self._groups[key] = _PodGroup({each.address: each.pod for each in found})
+        return self._groups[key]
+
+    def _names(self, peer: Any, namespace: str) -> list[str]:
+        if not peer.HasField("namespace_selector"):
+            return [namespace]
+        matches = _matcher(peer.namespace_selector)
+        return [name for name in self._pods if matches(self._labels.get(name, {}))]
 
 
 def compile_isolation(
@@ -118,17 +160,17 @@ def compile_isolation(
     egress: defaultdict[AddressArgument, set[Admission]] = defaultdict(set)
     for policy in policies:
         spec, namespace = policy.spec, policy.metadata.namespace
-        selected = [e for e in known.select(namespace, spec.pod_selector) if e.pod.spec.node_name == node_name]
+        selected = [e for e in known.select([namespace], spec.pod_selector) if e.pod.spec.node_name == node_name]
         if not selected:
             continue
         types = set(spec.policy_types) or {INGRESS, *([EGRESS] if spec.egress else [])}
         if INGRESS in types:
             rules = [
-                ([frozenset(each) if isinstance(each, dict) else each for each in peers], rule.ports)
+                ([each.addresses if isinstance(each, _PodGroup) else each for each in peers], rule.ports)
                 for rule in spec.ingress
                 for peers in [_peers(rule.from_peers, namespace, known, family)]
             ]
-            for address, pod in selected:
+            for address, pod, _ in selected:
                 ingress[address].update(
                     Admission(peers, ports)
                     for some, wanted in rules
@@ -142,7 +184,7 @@ def compile_isolation(
                 for peers in _peers(rule.to, namespace, known, family)
                 for admission in _egress(peers, rule.ports)
             }
-            for address, _ in selected:
+            for address, *_ in selected:
                 egress[address] |= admitted
     return Isolation(_frozen(ingress), _frozen(egress))
 
@@ -151,7 +193,7 @@ def _frozen(found: Mapping[AddressArgument, set[Admission]]) -> dict[AddressArgu
     return {address: frozenset(admissions) for address, admissions in found.items()}
 
 
-Peers = dict[AddressArgument, Pod] | NetworkBlock | None
+Peers = _PodGroup | NetworkBlock | None
 
 
 def _peers(peers: Sequence[Any], namespace: str, known: _Pods, family: Family) -> Iterator[Peers]:
@@ -159,14 +201,12 @@ def _peers(peers: Sequence[Any], namespace: str, known: _Pods, family: Family) -
     if not peers:
         yield None
         return
-    found: dict[AddressArgument, Pod] = {}
     for peer in peers:
-        if not peer.HasField("ip_block"):
-            found.update(known.peers(peer, namespace))
-        elif (network := network_of(peer.ip_block.cidr, family)) is not None:
+        if peer.HasField("ip_block") and (network := network_of(peer.ip_block.cidr, family)) is not None:
             excepted = (network_of(text, family) for text in peer.ip_block.except_cidrs)
             yield NetworkBlock(network, tuple(filter(None, excepted)))
-    if found:
+    found = known.group([peer for peer in peers if not peer.HasField("ip_block")], namespace)
+    if found.addresses:
         yield found
 
 
@@ -175,7 +215,7 @@ def _ports(wanted: Sequence[Any], pod: Pod | None) -> tuple[PortRange, ...] | No
     found = []
     for port in wanted:
         name = (port.protocol or "TCP").lower()
-        if name not in frozenset(Protocol):
+        if name not in _PROTOCOLS:
             continue
         protocol = Protocol(name)
         if not port.HasField("port"):
@@ -198,17 +238,9 @@ def _named_port(pod: Pod | None, name: str, protocol: Protocol) -> int:
     return 0
 
 
-def _egress(peers: Peers, wanted: Sequence[Any]) -> Iterator[Admission]:
-    """Yield what an egress rule admits. Names of ports are those of the peers, so pods may differ."""
-    if not isinstance(peers, dict):
-        ports = _ports(wanted, None)
-        if ports is not None:
-            yield Admission(peers, ports)
-        return
-    by_ports: defaultdict[tuple[PortRange, ...], set[AddressArgument]] = defaultdict(set)
-    for address, pod in peers.items():
-        ports = _ports(wanted, pod)
-        if ports is not None:
-            by_ports[ports].add(address)
-    for ports, addresses in by_ports.items():
-        yield Admission(frozenset(addresses), ports)
+def _egress(peers: Peers, wanted: Sequence[Any]) -> list[Admission]:
+    """Return the admissions of an egress rule."""
+    if isinstance(peers, _PodGroup) and any(port.port.type != 0 for port in wanted):
+        return peers.as_destination(wanted)
+    ports = _ports(wanted, None)
+    return [] if ports is None else [Admission(peers.addresses if isinstance(peers, _PodGroup) else peers, ports)]

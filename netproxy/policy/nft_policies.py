@@ -24,6 +24,9 @@ NEIGHBOUR_DISCOVERY = "{ nd-router-solicit, nd-router-advert, nd-neighbor-solici
 
 LINK_LOCAL = ("ip6 daddr fe80::/10", "ip6 saddr fe80::/10 ip6 daddr != ff00::/8")
 
+# The name and the elements of the set for some addresses.
+_Sets = dict[frozenset[AddressArgument], tuple[str, str]]
+
 
 def table_name(family: Family) -> str:
     """Return the name of the table."""
@@ -43,14 +46,14 @@ def table_input(isolation: Isolation, family: Family, *, closes_link_local: bool
     lines = [f"add table {table}", f"delete table {table}"]
     if not isolation and not closes_link_local:
         return "\n".join(lines) + "\n"
-    sets: dict[str, str] = {}
+    sets: _Sets = {}
     chains: dict[str, list[str]] = {}
     maps = {
         "ingress": _directions("ingress", isolation.ingress, sets, chains, ip),
         "egress": _directions("egress", isolation.egress, sets, chains, ip),
     }
     lines.append(f"add table {table}")
-    lines += [f"add set {table} {name} {{ type {address}; elements = {{ {some} }}; }}" for name, some in sets.items()]
+    lines += [f"add set {table} {name} {{ type {address}; elements = {{ {some} }}; }}" for name, some in sets.values()]
     lines += [f"add chain {table} {name}" for name in chains]
     lines += [f"add rule {table} {name} {rule}" for name, rules in chains.items() for rule in rules]
     for name, elements in maps.items():
@@ -80,7 +83,7 @@ def example(family: Family) -> str:
 def _directions(
     name: str,
     isolated: Mapping[AddressArgument, Admissions],
-    sets: dict[str, str],
+    sets: _Sets,
     chains: dict[str, list[str]],
     ip: str,
 ) -> list[str]:
@@ -97,7 +100,7 @@ def _directions(
     return elements
 
 
-def _rules(direction: str, admission: Admission, sets: dict[str, str], ip: str) -> list[str]:
+def _rules(direction: str, admission: Admission, sets: _Sets, ip: str) -> list[str]:
     """Return the rules that end the chain for admitted traffic."""
     side = "saddr" if direction == "ingress" else "daddr"
     peers = ""
@@ -107,10 +110,10 @@ def _rules(direction: str, admission: Admission, sets: dict[str, str], ip: str) 
             # One comparison each, because the networks may overlap, and those of a set may not.
             peers += "".join(f"{ip} {side} != {network} " for network in admission.peers.excepted)
     elif admission.peers is not None:
-        members = ", ".join(sorted(admission.peers))
-        name = f"peers-{digest(members)}"
-        sets[name] = members
-        peers = f"{ip} {side} @{name} "
+        if admission.peers not in sets:
+            members = ", ".join(sorted(admission.peers))
+            sets[admission.peers] = (f"peers-{digest(members)}", members)
+        peers = f"{ip} {side} @{sets[admission.peers][0]} "
     if not admission.ports:
         return [f"{peers}return"]
     return [
