@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 
 from steersman import errors
@@ -20,6 +21,7 @@ from steersman.cloud.v1.cloud_provider_pb2 import (
 from steersman.cloud_provider import CALLERS, SERVICE, CloudProvider, handler
 from steersman.config import load
 from steersman.controller.informer import Informer
+from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.service_pb2 import LoadBalancerStatus, Service
 from steersman.server import flags, logs
 from steersman.server.run import StartError, run
@@ -58,8 +60,9 @@ def choose(network: Network, taken: Mapping[str, Address], requested: str) -> Ad
 class LoadBalancerAddresses(CloudProvider):
     """Chooses the addresses."""
 
-    def __init__(self, services: Informer[Service], network: Network) -> None:
-        """Give addresses of a network to the Services of a cluster."""
+    def __init__(self, services: Informer[Service], network: Network, nodes: Informer[Node] | None = None) -> None:
+        """Give addresses of a network to the Services of a cluster, except those at which its nodes are reached."""
+        self._nodes = nodes
         self._services = services
         self._network = network
         # By uid of the Service: chosen, and perhaps not in its status yet.
@@ -68,19 +71,31 @@ class LoadBalancerAddresses(CloudProvider):
     @override
     async def ensure_load_balancer(self, request: EnsureLoadBalancerRequest) -> LoadBalancerStatus:
         await self._services.synced()
+        if self._nodes is not None:
+            await self._nodes.synced()
         taken = {**self._chosen, **self._recorded()}
         uid = request.service.metadata.uid
         if uid in taken and taken[uid] not in self._network:
             del taken[uid]
         if uid not in taken:
             try:
-                taken[uid] = choose(self._network, taken, request.service.spec.load_balancer_ip)
+                taken[uid] = choose(self._network, taken | self._of_nodes(), request.service.spec.load_balancer_ip)
             except PoolExhausted as error:
                 raise errors.Exhausted(str(error)) from error
         self._chosen[uid] = taken[uid]
         status = LoadBalancerStatus()
         status.ingress.add(ip=str(taken[uid]))
         return status
+
+    def _of_nodes(self) -> dict[str, Address]:
+        """Return the first InternalIP of each node. A node could list all addresses of the network as further ones."""
+        found: dict[str, Address] = {}
+        for node in self._nodes.list() if self._nodes is not None else ():
+            for each in node.status.addresses:
+                with suppress(ValueError):
+                    if each.type == "InternalIP" and (address := ip_address(each.address)) in self._network:
+                        found.setdefault(f"node/{node.metadata.name}", address)
+        return found
 
     def _recorded(self) -> dict[str, Address]:
         """Return the addresses in the status of all Services."""
@@ -118,15 +133,17 @@ def main() -> None:
         if tls is None:
             raise StartError("--tls-cert-file, --tls-private-key-file and --client-ca-file are required")
         async with connect(load(given.config)) as api:
-            services = Informer(api.services)
-            following = asyncio.create_task(services.run())
-            provider = LoadBalancerAddresses(services, given.network)
+            services, nodes = Informer(api.services), Informer(api.nodes)
+            following = asyncio.gather(services.run(), nodes.run())
+            provider = LoadBalancerAddresses(services, given.network, nodes)
             server = GrpcServer([handler(provider)], services=[SERVICE], callers=CALLERS)
             server.listen(f"unix:{given.socket}", tls)
             await server.start()
             await server.set_serving(True)
             await stop.wait()
             following.cancel()
+            with suppress(asyncio.CancelledError):
+                await following
             await server.stop(0.2)
 
     run(serve)

@@ -184,6 +184,7 @@ class MachineSettings:
             manifests=MANIFESTS,
             agent_flags=[f"--shutdown-file={SHUTDOWN}"],
             proxy_mode=self.cluster.proxy_mode,
+            balancer_networks=self.cluster.load_balancers,
             is_patient=self.cluster.patient,
         )
 

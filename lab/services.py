@@ -13,7 +13,16 @@ from host.services import command_lines, supervisor
 from host.services.command_lines import ControlPlane, Networks, Node, python, tls
 from host.services.program import Program
 from lab import addons, registry
-from lab.layout import CLUSTER_CIDR, CLUSTER_CIDR_IPV6, SERVICE_CIDR, SERVICE_CIDR_IPV6, Lab, address_ipv6
+from lab.layout import (
+    BALANCER_NETWORK,
+    BALANCER_NETWORK_IPV6,
+    CLUSTER_CIDR,
+    CLUSTER_CIDR_IPV6,
+    SERVICE_CIDR,
+    SERVICE_CIDR_IPV6,
+    Lab,
+    address_ipv6,
+)
 from lab.state_file import LabSettings
 
 # Space for the volumes of one node, at most. The nodes share a disk, from which it is taken as volumes fill.
@@ -100,6 +109,7 @@ def node_programs(lab: Lab, node: Machine, settings: LabSettings) -> list[Progra
                 *([f"--log-export-url={settings.log_export_url}"] if settings.log_export_url else []),
             ],
             volume_pool=VOLUME_POOL,
+            balancer_networks=settings.in_families(BALANCER_NETWORK, BALANCER_NETWORK_IPV6),
             is_patient=settings.patient,
         )
     )

@@ -115,6 +115,14 @@ def add_node_flags(node: argparse._ArgumentGroup) -> None:
         "be in one network, and all of them need this flag",
     )
     node.add_argument(
+        "--load-balancer-cidr",
+        type=flags.networks,
+        default=(),
+        metavar="CIDR[,CIDR]",
+        help="networks that are reserved for load balancers; their addresses are announced even if a node lists one as "
+        "its own",
+    )
+    node.add_argument(
         "--bgp-speaker",
         default="",
         metavar="HOST:PORT",
@@ -266,6 +274,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         pod_routes=given.pod_routes,
         network_policies=given.network_policies,
         announce_load_balancers=given.announce_load_balancers,
+        load_balancer_networks=given.load_balancer_cidr,
         bgp_speaker=given.bgp_speaker,
         bind_address=given.bind_address,
         metrics_address=given.metrics_address,

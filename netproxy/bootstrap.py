@@ -78,6 +78,7 @@ class NetproxySettings:
         tls: serving identity, or None for plain text on loopback.
         pod_bridge: name of the bridge of the node's pods.
         opens_firewall: whether to let pod traffic through the node's firewall.
+        load_balancer_networks: networks whose addresses are announced even if a node lists one as its own.
     """
 
     config: Path | None
@@ -95,6 +96,7 @@ class NetproxySettings:
     tls: TLSFiles | None
     pod_bridge: str = "steer0"
     opens_firewall: bool = True
+    load_balancer_networks: tuple[str, ...] = ()
 
 
 async def _no_routes(_family: Family, _desired: frozenset[Route], _own_network: str) -> frozenset[Route]:
@@ -156,10 +158,10 @@ def _further_loops(
         recorder = EventRecorder(api, "netproxy", host=name, clock=clock)
         yield recorder.run()
         for options in settings.options:
-            yield announce(*informers, recorder, clock, name, options.family)
+            yield announce(*informers, recorder, clock, name, options.family, settings.load_balancer_networks)
     if settings.bgp_speaker:
         families = [options.family for options in settings.options]
-        yield announce_by_bgp(*informers, settings.bgp_speaker, name, families)
+        yield announce_by_bgp(*informers, settings.bgp_speaker, name, families, settings.load_balancer_networks)
 
 
 async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:

@@ -257,6 +257,7 @@ class Node:
         agent_flags: further flags of the node agent.
         volume_pool: space for volumes on the node's disk, as a quantity; empty: half of the free disk.
         is_patient: whether leases and heartbeats allow for slow machines.
+        balancer_networks: networks of the addresses of load balancers, like `pod_networks`; empty: unknown.
     """
 
     machine: Machine
@@ -271,6 +272,7 @@ class Node:
     agent_flags: Sequence[str] = ()
     volume_pool: str = ""
     is_patient: bool = False
+    balancer_networks: str = ""
 
 
 def node(given: Node) -> list[Program]:
@@ -304,6 +306,7 @@ def node(given: Node) -> list[Program]:
         f"--cluster-cidr={given.pod_networks}",
         f"--proxy-mode={given.proxy_mode}",
         *(["--announce-load-balancers"] if given.has_load_balancers else []),
+        *([f"--load-balancer-cidr={given.balancer_networks}"] if given.balancer_networks else []),
         f"--bind-address={machine.address}:10256",
         f"--metrics-address={machine.address}:10249",
         *serving,

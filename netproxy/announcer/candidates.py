@@ -10,6 +10,7 @@ import hashlib
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from ipaddress import ip_address, ip_network
 from typing import NamedTuple
 
 from steersman.core.v1 import Node, Service
@@ -59,12 +60,13 @@ def candidacies(
     nodes: Iterable[Node],
     node_name: str,
     family: Family,
+    pools: Sequence[str] = (),
 ) -> list[Candidacy]:
-    """Return the addresses of an IP family for which a node is a candidate."""
+    """Return the addresses of an IP family for which a node is a candidate; `balanced_addresses` explains `pools`."""
     nodes = list(nodes)
     ready = ready_nodes(nodes, family)
     found = []
-    for address, service, eligible in balanced_addresses(services, slices, nodes, family):
+    for address, service, eligible in balanced_addresses(services, slices, nodes, family, pools):
         order = sorted(eligible, key=partial(_rank, address))[:CANDIDATES_MAX]
         if node_name in order:
             rivals = tuple(ready[name] for name in order[: order.index(node_name)])
@@ -79,10 +81,20 @@ def ready_nodes(nodes: Iterable[Node], family: Family) -> dict[str, AddressArgum
 
 
 def balanced_addresses(
-    services: Iterable[Service], slices: Iterable[EndpointSlice], nodes: Sequence[Node], family: Family
+    services: Iterable[Service],
+    slices: Iterable[EndpointSlice],
+    nodes: Sequence[Node],
+    family: Family,
+    pools: Sequence[str] = (),
 ) -> Iterator[BalancedAddress]:
-    """Yield the addresses of load balancers for which the nodes themselves answer."""
-    ready = frozenset(ready_nodes(nodes, family))
+    """Yield the addresses of load balancers for which the nodes themselves answer.
+
+    Some load balancers use the nodes' own addresses, which need no announcement. But a node writes its own addresses,
+    so its claim does not count within `pools`, the networks that are reserved for load balancers.
+    """
+    reserved = [ip_network(each) for each in pools]
+    own = ready_nodes(nodes, family)
+    ready = frozenset(own)
     taken = {address for node in nodes for address in all_addresses(node, family)}
     balanced = [
         service for service in services if service.spec.type == "LoadBalancer" and service.status.load_balancer.ingress
@@ -94,9 +106,13 @@ def balanced_addresses(
             eligible &= local.get((service.metadata.namespace, service.metadata.name), set())
         for ingress in service.status.load_balancer.ingress:
             address = address_of(ingress.ip, family)
-            # Some load balancers use the nodes' own addresses.
-            if address is not None and ingress.ip_mode != "Proxy" and address not in taken:
+            if address is None or ingress.ip_mode == "Proxy":
+                continue
+            if address not in taken:
                 yield BalancedAddress(address, service, eligible)
+            elif any(ip_address(address) in network for network in reserved):
+                # Its rivals ask for such a node at this address, and would never see that it is gone.
+                yield BalancedAddress(address, service, frozenset(name for name in eligible if own[name] != address))
 
 
 def _rank(address: AddressArgument, node: str) -> bytes:

@@ -38,6 +38,7 @@ async def announce(
     clock: Clock,
     node_name: str,
     family: Family,
+    pools: Sequence[str] = (),
 ) -> None:
     """Answer for load balancer addresses of an IP family until cancelled. Faults are logged, and it starts again."""
 
@@ -51,7 +52,8 @@ async def announce(
         """Return the candidacies, which are computed again only after a change."""
         nonlocal known
         if known is None:
-            known = candidacies(services.shared.list(), slices.shared.list(), nodes.shared.list(), node_name, family)
+            objects = (services.shared.list(), slices.shared.list(), nodes.shared.list())
+            known = candidacies(*objects, node_name, family, pools)
         return known
 
     services.on_change(forget)
@@ -95,6 +97,7 @@ async def announce_by_bgp(
     speaker: str,
     node_name: str,
     served: Sequence[Family],
+    pools: Sequence[str] = (),
 ) -> None:
     """Announce the load balancer addresses that this node serves until cancelled.
 
@@ -105,6 +108,7 @@ async def announce_by_bgp(
         speaker: address of GoBGP's API.
         node_name: name of this node.
         served: IP families of this node.
+        pools: networks that are reserved for load balancers.
     """
 
     def wanted() -> frozenset[Announcement]:
@@ -113,7 +117,7 @@ async def announce_by_bgp(
             Announcement(each.address, next_hop)
             for family in served
             if (next_hop := ready_nodes(known, family).get(node_name)) is not None
-            for each in balanced_addresses(services.shared.list(), slices.shared.list(), known, family)
+            for each in balanced_addresses(services.shared.list(), slices.shared.list(), known, family, pools)
             if node_name in each.eligible
         )
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from google.protobuf.message import Message
-from steersman.core.v1 import Node, Service
+from steersman.core.v1 import Node, NodeAddress, Service
 from steersman.testing import ControlPlane
 
 from netproxy.announcer.announcer import GONE_AFTER_S, INTERVAL_S, Announcer
@@ -56,6 +56,20 @@ def test_only_nodes_that_can_answer_are_candidates() -> None:
     assert rivals(nodes, balanced(external_traffic_policy="Local"), [endpoint_slice]) == {"n3": 0}
     nodes[0].status.addresses.add(type="ExternalIP", address=ADDRESS)
     assert rivals(nodes, balanced()) == {}, "the address is a node's own"
+
+
+@pytest.mark.parametrize(("kind", "count"), [("ExternalIP", 3), ("InternalIP", 2)])
+def test_a_node_cannot_claim_an_address_that_is_reserved_for_load_balancers(kind: str, count: int) -> None:
+    nodes = [ready_node(name) for name in NAMES[:3]]
+    nodes[0].status.addresses.insert(0, NodeAddress(type=kind, address=ADDRESS))
+
+    def candidates(pool: str) -> list[Candidacy]:
+        return [
+            each for name in NAMES for each in candidacies([balanced()], [], nodes, name, IPV4, [pool, "fd00::/64"])
+        ]
+
+    assert sorted(len(each.rivals) for each in candidates("192.0.2.128/25")) == list(range(count))
+    assert candidates("192.0.2.0/25") == []
 
 
 class Clock:
