@@ -86,6 +86,11 @@ class Lab:
         return self.home / "remote.config"
 
     @property
+    def balancer_pools(self) -> tuple[Path, Path]:
+        """Files with the taken addresses of load balancers, for IPv4 and for IPv6."""
+        return self.home / "load-balancers.json", self.home / "load-balancers-ipv6.json"
+
+    @property
     def volumes(self) -> Path:
         """Folder with one folder for each volume."""
         return self.home / "volumes"

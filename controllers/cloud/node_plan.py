@@ -7,13 +7,14 @@ from datetime import datetime
 from steersman.clock import to_timestamp
 from steersman.cloud.v1.cloud_provider_pb2 import INSTANCE_STATE_RUNNING, INSTANCE_STATE_SHUT_DOWN, Instance
 from steersman.core.v1.node_pb2 import Node, NodeAddress, Taint
+from steersman.rules import cloud
 from steersman.rules.conditions import is_ready
 from steersman.rules.failover import OUT_OF_SERVICE
 from steersman.rules.tolerations import UNINITIALIZED
 
 from controllers.node.zones import REGION, ZONE
 
-SHUT_DOWN = "node.cloudprovider.kubernetes.io/shutdown"
+SHUT_DOWN = cloud.SHUT_DOWN
 INSTANCE_TYPE = "node.kubernetes.io/instance-type"
 # Addresses of these types are written by the node agent.
 _AGENT_ADDRESSES = ("InternalIP", "Hostname")

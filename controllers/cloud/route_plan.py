@@ -8,6 +8,7 @@ from datetime import datetime
 
 from steersman.clock import to_timestamp
 from steersman.core.v1.node_pb2 import Node, NodeCondition
+from steersman.rules.cloud import NO_ROUTE
 from steersman.rules.conditions import condition
 
 NETWORK_UNAVAILABLE = "NetworkUnavailable"
@@ -45,7 +46,7 @@ def changes(name: str, node: Node | None, routes: Mapping[str, str]) -> RouteCha
 
 def with_network(node: Node, *, available: bool, now: datetime) -> Node:
     """Return a node whose condition says whether its pods can be reached."""
-    status, reason = ("False", "RouteCreated") if available else ("True", "NoRouteCreated")
+    status, reason = ("False", "RouteCreated") if available else ("True", NO_ROUTE)
     known = condition(node, NETWORK_UNAVAILABLE)
     result = Node()
     result.CopyFrom(node)

@@ -59,10 +59,8 @@ class LabCloud(CloudProvider):
     def __init__(self, lab: Lab) -> None:
         """Provide the machines of a lab, of which only the name and the folder count: nodes may be added later."""
         self._lab = lab
-        self._pools = {
-            IPV4: AddressPool(BALANCER_NETWORK, lab.home / "load-balancers.json"),
-            IPV6: AddressPool(BALANCER_NETWORK_IPV6, lab.home / "load-balancers-ipv6.json"),
-        }
+        ipv4, ipv6 = lab.balancer_pools
+        self._pools = {IPV4: AddressPool(BALANCER_NETWORK, ipv4), IPV6: AddressPool(BALANCER_NETWORK_IPV6, ipv6)}
         self._changing = asyncio.Lock()
 
     def _nodes(self) -> list[Machine]:

@@ -261,6 +261,8 @@ def up(
                 before = LabSettings() if known is None else known[1]
                 if before.addons != settings.addons or changes.is_upgrade:
                     write_objects(lab, before, settings, progress, runner)
+                if known is not None and not settings.cloud:
+                    runner.run(_remove_cloud(lab))
             took = time.monotonic() - progress.started
             if known is None:
                 click.echo(f"The cluster {name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)
@@ -281,6 +283,17 @@ def up(
                 _demo(lab, progress, runner)
         if changes or demo:
             _next_steps(name, demo, settings.registry_port)
+
+
+async def _remove_cloud(lab: Lab) -> None:
+    from steersman.client import connect
+
+    from lab import certificates
+    from lab.cloud.removal import remove_cloud
+
+    async with connect(certificates.admin_context(lab)) as api:
+        api.wait_for_server = True
+        await remove_cloud(api, lab)
 
 
 def _node_grace_s(given_s: float | None, patient: bool | None, before: LabSettings) -> float | None:
