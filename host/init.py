@@ -5,19 +5,16 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from datetime import datetime
-from pathlib import Path
 
 from steersman.client import Api, connect
-from steersman.core.v1 import ConfigMap, Secret
-from steersman.manifests import files
+from steersman.core.v1 import ConfigMap
 
 from host import self_hosting, settings, startup
+from host.membership import shared_registries
 from host.progress import Progress
 from host.settings import REGISTRIES, MachineSettings
 
-ACCESS = Path(__file__).parent / "membership" / "join_access.yaml"
 SETTINGS_MAP, SETTINGS_KEY = "cluster-settings", "settings.json"
-REGISTRIES_SECRET, REGISTRIES_KEY = "cluster-registries", "registries.yaml"
 MANAGER = "steer-init"
 
 
@@ -45,11 +42,10 @@ def init(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, no
 async def _prepare_for_others(chosen: MachineSettings) -> None:
     """Write what machines read when they join."""
     async with connect(chosen.client("admin")) as api:
-        for manifest in files.read([str(ACCESS)]):
-            await api.resource(type(manifest.obj)).apply(manifest.obj, field_manager=MANAGER, force=True)
+        await shared_registries.grant_access(api)
         await _publish(api, chosen)
         if REGISTRIES.exists():
-            await _publish_registries(api, REGISTRIES.read_text())
+            await shared_registries.publish(api, REGISTRIES.read_text())
 
 
 async def _publish(api: Api, chosen: MachineSettings) -> None:
@@ -57,11 +53,3 @@ async def _publish(api: Api, chosen: MachineSettings) -> None:
     published.metadata.name, published.metadata.namespace = SETTINGS_MAP, "kube-system"
     published.data[SETTINGS_KEY] = chosen.cluster.to_json()
     await api.configmaps.apply(published, field_manager=MANAGER, force=True)
-
-
-async def _publish_registries(api: Api, text: str) -> None:
-    """Give the configuration of registries to machines that join later."""
-    published = Secret()
-    published.metadata.name, published.metadata.namespace = REGISTRIES_SECRET, "kube-system"
-    published.data[REGISTRIES_KEY] = text.encode()
-    await api.secrets.apply(published, field_manager=MANAGER, force=True)

@@ -56,12 +56,16 @@ async def _join_command(known: MachineSettings, ttl: timedelta | None, *, is_for
     from cryptography import x509
     from steersman.client import connect
 
-    from host.membership import tokens
+    from host.membership import shared_registries, tokens
     from host.settings import PKI
 
     lifetime = ttl or (tokens.CONTROL_PLANE_TTL if is_for_control_plane else tokens.NODE_TTL)
     authority = x509.load_pem_x509_certificate((PKI / "ca.crt").read_bytes())
     async with connect(known.client("admin")) as api:
+        if not is_for_control_plane and not await shared_registries.protect_credentials(api):
+            click.echo(
+                "warning: until all nodes run this version, tokens can read the credentials of registries", err=True
+            )
         made = await tokens.create(
             api, authority, datetime.now(UTC), lifetime, keys=PKI if is_for_control_plane else None
         )

@@ -25,8 +25,8 @@ from steersman.server.certificate_requests import request_identity
 
 from host import self_hosting, settings, startup
 from host.addons import cluster as addons
-from host.init import REGISTRIES_KEY, REGISTRIES_SECRET, SETTINGS_KEY, SETTINGS_MAP
-from host.membership import discovery, shared_keys
+from host.init import SETTINGS_KEY, SETTINGS_MAP
+from host.membership import discovery, shared_keys, shared_registries
 from host.membership.join_token import JoinToken, point
 from host.membership.store_members import StoreMembers
 from host.progress import Progress
@@ -77,14 +77,14 @@ class Invitation:
         authority: certificate of the CA, as PEM.
         cluster: settings of the cluster.
         keys: the keys of the control planes by file name; empty for a node.
-        registries: the configuration of registries; empty: there is none.
+        registries: the configuration of registries, for a node without the credentials; empty: there is none.
         addons: names of the enabled addons.
     """
 
     authority: bytes
     cluster: ClusterSettings
     keys: dict[str, bytes]
-    registries: bytes
+    registries: str
     addons: Sequence[str] = ()
 
 
@@ -144,12 +144,11 @@ async def _inquire(
         except ValueError as error:
             raise JoinRefused(f"the ConfigMap kube-system/{SETTINGS_MAP} of the cluster is invalid: {error}") from error
         keys = await shared_keys.download(api, token.encryption) if token.encryption else {}
-        shared = b""
-        with suppress(errors.NotFound):
-            secret = await api.secrets.get(REGISTRIES_SECRET, namespace="kube-system")
-            shared = secret.data[REGISTRIES_KEY]
+        shared = await shared_registries.read(api, shared_registries.SETTINGS)
+        if shared and keys:
+            shared = await shared_registries.with_credentials(api, shared)
     if not REGISTRIES.exists():
-        registries.parse_with_files(shared.decode(errors="replace"), "registries.yaml of the cluster")
+        registries.parse_with_files(shared, "registries.yaml of the cluster")
     return Invitation(authority, cluster, keys, shared, addons.names_in(published))
 
 
@@ -199,13 +198,16 @@ def join(
     settings.write(chosen)
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(PKI / "ca.crt", invitation.authority)
-    if invitation.registries and not REGISTRIES.exists():
-        write_private(REGISTRIES, invitation.registries)
+    needs_registries = bool(invitation.registries) and not REGISTRIES.exists()
     if not invitation.keys:
         with progress.step("certificates"):
             runner.run(_with_retries(lambda: _request_identities(chosen, token)))
+        if needs_registries:
+            runner.run(_with_retries(lambda: _write_registries(chosen, invitation.registries)))
         startup.start(chosen, progress, runner)
     else:
+        if needs_registries:
+            write_private(REGISTRIES, invitation.registries.encode())
         for name, content in invitation.keys.items():
             write_private(PKI / name, content)
         startup.issue_certificates(chosen, now)
@@ -224,6 +226,12 @@ def join(
     startup.wait_for_node(chosen, progress, runner)
     self_hosting.pivot(chosen, progress, runner)
     settings.write(replace(chosen, is_complete=True))
+
+
+async def _write_registries(chosen: MachineSettings, published: str) -> None:
+    """Write the cluster's configuration of registries with its credentials, which a machine gets as a node."""
+    async with connect(chosen.client("nodeagent")) as api:
+        write_private(REGISTRIES, (await shared_registries.with_credentials(api, published)).encode())
 
 
 async def _request_identities(chosen: MachineSettings, token: JoinToken) -> None:

@@ -17,7 +17,7 @@ kind: Role
 metadata: {name: "steersman:join", namespace: kube-system}
 rules:
   - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-settings, kube-root-ca.crt], verbs: [get]}
-  # Nodes need the credentials of registries to pull images.
+  # Mirrors and TLS settings. The credentials are in another Secret.
   - {apiGroups: [""], resources: [secrets], resourceNames: [cluster-registries], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -38,3 +38,18 @@ kind: RoleBinding
 metadata: {name: "steersman:join-control-plane", namespace: kube-system}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "steersman:join-control-plane"}
 subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:bootstrappers:control-plane"}]
+---
+# Credentials of registries: for nodes, and for further control planes, whose tokens give away the cluster anyway.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: "steersman:registry-credentials", namespace: kube-system}
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [cluster-registry-credentials], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: "steersman:registry-credentials", namespace: kube-system}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "steersman:registry-credentials"}
+subjects:
+  - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}
+  - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:bootstrappers:control-plane"}

@@ -59,6 +59,8 @@ def measured_nodes(computer: Computer) -> set[str]:
 
 def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tmp_path: Path) -> None:
     with computers(tmp_path, "a", "b", "c", "d") as (a, b, c, d):
+        credentials = "configs: {registry.example: {auth: {username: robot, password: s3cret}}}"
+        a.run("sh", "-c", f"mkdir -p /etc/steersman && echo '{credentials}' >/etc/steersman/registries.yaml")
         control, node = tokens(a.steer("init", "--load-balancers", "198.18.2.128/27"))
         # Joined before the other control planes, it learns of them from the cluster.
         d.steer("join", a.address, node)
@@ -67,6 +69,7 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tm
         b.steer("restart")
         c.steer("join", a.address, control)
         assert ready_nodes(b) == {"a", "b", "c", "d"}
+        assert all("s3cret" in each.run("cat", "/etc/steersman/registries.yaml").out for each in (b, d))
         b.steer("apply", "-f", str(EXAMPLE))
         b.steer("wait", "deploy/web", "--for", "condition=Available", "--timeout", "60s")
         service = b.steer("get", "service", "web", "-o", "jsonpath={.spec.clusterIP}").strip()
