@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
@@ -188,7 +189,7 @@ class Streams:
             raise BadRequestError("start.command must name a program")
         worker, pod = self._find(start.namespace, start.name)
         record = self._running(worker, pod, start.container)
-        async with await self._command(pod, record, start) as session, _beside(_feed(session, requests)):
+        async with self._command(pod, record, start) as session, _beside(_feed(session, requests)):
             async for piece in session.output():
                 if isinstance(piece, ExecExit):
                     if piece.message:
@@ -200,15 +201,26 @@ class Streams:
                 else:
                     yield PodExecResponse(stdout=piece.data)
 
+    @contextlib.asynccontextmanager
     async def _command(
         self, pod: Pod, record: ContainerRecord, start: PodExecStart
-    ) -> contextlib.AbstractAsyncContextManager[ExecSession | TaskCommand]:
-        """Return a command that runs when it is entered."""
-        if not start.tty and (await self._runtime.version())[0] == "containerd":
-            directory = self._folders.pod(pod.metadata.uid)
-            return self._runtime.commands.run(record.id, start.command, stdin=start.stdin, directory=directory)
-        url = await self._runtime.exec_url(record.id, start.command, stdin=start.stdin, tty=start.tty)
-        return ExecSession(url, stdin=start.stdin, tty=start.tty)
+    ) -> AsyncIterator[ExecSession | TaskCommand]:
+        """Start a command: on FIFOs of the agent if possible, and otherwise through the runtime's streaming server."""
+        async with contextlib.AsyncExitStack() as stack:
+            session: ExecSession | TaskCommand | None = None
+            if not start.tty and (await self._runtime.version())[0] == "containerd":
+                directory = self._folders.pod(pod.metadata.uid)
+                command = self._runtime.commands.run(record.id, start.command, stdin=start.stdin, directory=directory)
+                try:
+                    session = await stack.enter_async_context(command)
+                except OSError as error:
+                    # The command has not started, and may be the one that makes room on the disk.
+                    if error.errno not in (errno.ENOSPC, errno.EDQUOT, errno.EROFS):
+                        raise
+            if session is None:
+                url = await self._runtime.exec_url(record.id, start.command, stdin=start.stdin, tty=start.tty)
+                session = await stack.enter_async_context(ExecSession(url, stdin=start.stdin, tty=start.tty))
+            yield session
 
     async def _attach(self, requests: AsyncIterator[PodAttachRequest]) -> AsyncIterator[PodAttachResponse]:
         first = await anext(aiter(requests), None)

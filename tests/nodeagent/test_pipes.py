@@ -90,6 +90,17 @@ async def test_a_command_is_as_confined_as_its_container(cluster: Cluster) -> No
     assert output == await cluster.exec("p", "sh", "-c", script)
 
 
+async def test_a_command_runs_on_a_node_with_a_full_disk(cluster: Cluster) -> None:
+    async with pod(cluster) as channel:
+        directory = cluster.agent.folders.pod((await cluster.pod("p")).metadata.uid)
+        cluster.machine.run("mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", directory)
+        try:
+            async with shell(channel, "echo here") as process:
+                assert (await process.communicate()).stdout == b"here\n"
+        finally:
+            cluster.machine.run("umount", directory)
+
+
 async def test_a_command_ends_with_its_pod(cluster: Cluster) -> None:
     async with pod(cluster) as channel, shell(channel, "echo; sleep 1000") as process:
         await anext(aiter(process))
