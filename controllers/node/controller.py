@@ -222,10 +222,18 @@ class NodeController:
         rates = self._evictions_per_s()
         if not rates:
             return Evictions.STOPPED
+        if self._has_new_grace(node):
+            return Evictions.BEGUN_ONLY
         zone = zones.zone_of(node)
         rate = rates.get(zone, 0.0)
         since_s = self._clock.monotonic() - self._evicted_at_s.get(zone, float("-inf"))
         return Evictions.ALLOWED if rate and since_s >= 1 / rate else Evictions.BEGUN_ONLY
+
+    def _has_new_grace(self, node: Node) -> bool:
+        """Return whether an unreachable node has another grace period, as after the loss of all nodes."""
+        ready = condition(node, "Ready")
+        is_unreachable = ready is not None and ready.status == "Unknown"
+        return is_unreachable and self._heartbeats.remaining_s(node.metadata.name, self._clock.monotonic()) > 0
 
     async def _taint(self, node: Node) -> Node:
         """Update the taints of a node; return the updated node."""
@@ -247,7 +255,8 @@ class NodeController:
     def _may_replace(self, node: Node) -> bool:
         """Return whether the pods of an unreachable node may get replacements; these need not wait for their turn."""
         rate = self._evictions_per_s().get(zones.zone_of(node), 0.0)
-        return lifecycle.is_evicting(node) or 0 < self._settings.eviction.normal_per_s <= rate
+        is_normal = 0 < self._settings.eviction.normal_per_s <= rate
+        return lifecycle.is_evicting(node) or (is_normal and not self._has_new_grace(node))
 
     async def _mark_pods(self, node: Node) -> float:
         """Tell the pods of a node that it is unreachable, or has returned; return the seconds until the next try."""

@@ -70,6 +70,8 @@ class HeartbeatMonitor:
         self._signs: dict[str, _Sign] = {}
         self._reports: dict[str, _Report] = {}
         self._lost: dict[str, float] = {}
+        # Nodes whose heartbeat stream has ended since they last renewed their Lease.
+        self._disconnected: set[str] = set()
         # When any apiserver last renewed its lease.
         self._heard_at_s: float | None = None
 
@@ -95,6 +97,7 @@ class HeartbeatMonitor:
         """Drop a deleted node."""
         self._signs.pop(node, None)
         self._lost.pop(node, None)
+        self._disconnected.discard(node)
 
     def observe_node(self, name: str, lease: Any | None, node: Any | None, now_s: float) -> None:
         """Record the present Lease and status of a node."""
@@ -107,6 +110,7 @@ class HeartbeatMonitor:
             self._signs[name] = _Sign(content, now_s)
             if known is not None:
                 self._lost.pop(name, None)
+                self._disconnected.discard(name)
 
     def observe_apiserver(self, name: str, lease: Any | None, now_s: float) -> frozenset[str]:
         """Record the lease of an apiserver, None if it was deleted; return the nodes whose connection changed."""
@@ -133,6 +137,7 @@ class HeartbeatMonitor:
         its report within seconds.
         """
         if disconnected:
+            self._disconnected |= disconnected
             for name, report in self._reports.items():
                 self._reports[name] = replace(report, connected=report.connected - disconnected)
 
@@ -182,8 +187,10 @@ class HeartbeatMonitor:
         return self._lost[node] + scaled(FENCED_AFTER_S, self._interval_s) - now_s
 
     def is_fresh(self, node: str, now_s: float) -> bool:
-        """Return whether a node was heard of lately."""
+        """Return whether a node was heard of lately, and so shows that the control plane is not cut off."""
         if self.is_connected(node, now_s):
             return True
+        if node in self._disconnected:
+            return False
         late_s = (1 - FRESH_SHARE) * self._lease_grace_s
         return not self.is_lost(node, now_s) and self.remaining_s(node, now_s) > late_s

@@ -140,3 +140,14 @@ def test_a_longer_interval_extends_the_leases_of_apiservers_and_the_fence() -> N
     assert seen.is_connected("n1", 5 * EXPIRE_S)
     seen.observe_apiserver("a", apiserver(2, lost="n1"), 30)
     assert seen.fenced_in_s("n1", 30) == 5 * FENCED_AFTER_S
+
+
+def test_a_node_whose_agent_has_died_does_not_show_that_nodes_can_be_heard() -> None:
+    seen = monitor()
+    seen.observe_node("n1", node_lease(1), None, 0)
+    seen.observe_apiserver("a", apiserver(1, connected="n1"), 0)
+    seen.observe_apiserver("a", apiserver(2), 1)
+    assert seen.remaining_s("n1", 2) > LOST_GRACE_S
+    assert not seen.is_fresh("n1", 2)
+    seen.observe_node("n1", node_lease(2), None, 3)
+    assert seen.is_fresh("n1", 3)

@@ -12,6 +12,7 @@ from steersman import testing, until
 from steersman.clock import Clock
 from steersman.controller.manager import Manager
 from steersman.core.v1 import Node, Pod
+from steersman.rules.failover import is_replaceable
 from steersman.rules.heartbeats import AGENT_STOPPED, FAILOVER, FENCED
 from steersman.testing import run_virtual
 
@@ -183,5 +184,22 @@ def test_a_pause_of_the_control_plane_costs_no_node_its_pods(pause_s: int) -> No
                 await asyncio.sleep(20)
                 assert await leaving(plane) == []
             assert not [event for event in await plane.api.events.list() if event.reason == "NodeNotReady"]
+
+    run_virtual(main())
+
+
+def test_nodes_get_their_grace_period_when_the_first_of_all_lost_ones_returns() -> None:
+    async def main() -> None:
+        async with testing.control_plane("apiserver") as plane, controlled(plane):
+            first, second = await plane.node("n1"), await plane.node("n2")
+            await place(plane, "p", "n2")
+            await first.stop()
+            await second.stop()
+            await asyncio.sleep(60)
+            await first.resume()
+            await asyncio.sleep(6)
+            assert not is_evicting(await plane.api.nodes.get("n2"))
+            assert not is_replaceable(await plane.api.pods.get("p"))
+            await plane.api.nodes.wait("n2", is_evicting, timeout_s=60)
 
     run_virtual(main())
