@@ -52,7 +52,7 @@ from nodeagent.errors import RuntimeFailedError
 from nodeagent.eviction import ranking
 from nodeagent.eviction.image_collector import ImageCollector, ImageLimits
 from nodeagent.eviction.manager import EvictionManager
-from nodeagent.fence.fence import Fence
+from nodeagent.fence.fence import Fence, is_wanted
 from nodeagent.log_archive.archive import LogArchive
 from nodeagent.log_export import process as log_export
 from nodeagent.metrics import Metrics
@@ -275,6 +275,7 @@ class Agent:
             silent_s=self._heartbeats.silent_s,
             workers=self.pods.workers,
             cgroup_of=self._cgroup_of,
+            is_wanted=lambda pod: is_wanted(api, pod),
             interval_s=config.heartbeat_interval_s,
         )
         self._storage_limits = StorageLimits(

@@ -67,18 +67,24 @@ class Agent:
 
     def __init__(self, folder: Path, worker: Worker, uptime: Uptime, *, confirmed_at_s: float = float("-inf")) -> None:
         self.confirmed_at_s = confirmed_at_s
+        self.is_pod_wanted = True
         self.fence = Fence(
             folder,
             RealClock(),
             silent_s=lambda: uptime() - self.confirmed_at_s,
             workers=lambda: cast("list[Any]", [worker]),
             cgroup_of=lambda pod: folder / f"pod{pod.metadata.uid}",
+            is_wanted=self._is_wanted,
         )
+
+    async def _is_wanted(self, _pod: Pod) -> bool:
+        return self.is_pod_wanted
 
     async def check(self) -> None:
         """Let the fence check once."""
         task = asyncio.create_task(self.fence.run())
-        await asyncio.sleep(0)
+        for _ in range(2):
+            await asyncio.sleep(0)
         task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await task
@@ -97,12 +103,29 @@ async def test_a_pod_is_evicted_when_its_deadline_passes(folder: Path, uptime: U
     assert not agent.fence.permits(worker.pod)
 
 
+async def test_a_pod_that_the_watchdog_killed_starts_again_only_if_the_apiserver_still_has_it(
+    folder: Path, uptime: Uptime
+) -> None:
+    worker = Worker()
+    agent = Agent(folder, worker, uptime, confirmed_at_s=uptime())
+    await agent.check()
+    uptime.now_s += FENCE_S
+    worker.is_running = False
+    await agent.check()
+    agent.confirmed_at_s, agent.is_pod_wanted = uptime(), False
+    await agent.check()
+    assert not agent.fence.permits(worker.pod)
+    agent.is_pod_wanted = True
+    await agent.check()
+    assert agent.fence.permits(worker.pod)
+
+
 async def test_an_agent_that_does_not_know_its_pods_yet_starts_a_watchdog_for_them(folder: Path) -> None:
     cgroup = folder / "pod1"
     cgroup.mkdir()
     write_pods(folder, [cgroup])
     watchdog.write_deadline(folder, watchdog.uptime_s())
-    fence = Fence(folder, RealClock(), silent_s=lambda: float("inf"), workers=list, cgroup_of=Path)
+    fence = Fence(folder, RealClock(), silent_s=lambda: float("inf"), workers=list, cgroup_of=Path, is_wanted=None)
     running = asyncio.create_task(fence.run())
     try:
         await eventually((cgroup / "cgroup.kill").exists)
