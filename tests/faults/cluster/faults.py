@@ -16,16 +16,18 @@ from typing import Protocol
 import pytest
 
 from host.machine import Machine
-from host.subprocesses import run
+from host.services.command_lines import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
 from lab import network
 from lab.layout import Lab
 from lab.machines import process_tree
 from tests.e2e.cluster import World, cut_power
+from tests.faults.cluster.stalls import Pause, SlowDisk, StarvedCPU, firewall
 from tests.faults.store.wall_clock import LIBRARY
 from tests.support.eventually import eventually_sync
 
 CONTROL_SERVICES = ("store", "apiserver", "scheduler", "controllers")
 NODE_SERVICES = ("nodeagent", "netproxy", "containerd", "addons.dns", "addons.local_volumes")
+NODE_AGENT_PORT = 10250
 HOUR_S = 3600
 MEGABYTE = 2**20
 STARTED_WITHIN_S = 180
@@ -152,6 +154,49 @@ class Partition:
 
 
 @dataclass(frozen=True)
+class OneWayCut:
+    """The packets that reach a machine (INPUT) or leave it (OUTPUT) are lost, and the opposite ones pass."""
+
+    machine: Machine
+    chain: str
+
+    def __str__(self) -> str:
+        return f"packets {'to' if self.chain == 'INPUT' else 'from'} {self.machine.name} are lost"
+
+    def inject(self, cluster: World) -> None:
+        self._change("--insert")
+
+    def heal(self, cluster: World) -> None:
+        self._change("--delete")
+
+    def _change(self, action: str) -> None:
+        interface = "--in-interface" if self.chain == "INPUT" else "--out-interface"
+        firewall(self.machine, action, self.chain, "!", interface, "lo", "--jump", "DROP")
+
+
+@dataclass(frozen=True)
+class PortCut:
+    """A machine loses the packets of connections to one port: its own, and that port of others."""
+
+    machine: Machine
+    port: int
+
+    def __str__(self) -> str:
+        return f"port {self.port} of {self.machine.name} is cut"
+
+    def inject(self, cluster: World) -> None:
+        self._change("--insert")
+
+    def heal(self, cluster: World) -> None:
+        self._change("--delete")
+
+    def _change(self, action: str) -> None:
+        match = ("--protocol", "tcp", "--match", "multiport", "--ports", str(self.port))
+        for chain in ("INPUT", "OUTPUT"):
+            firewall(self.machine, action, chain, *match, "--jump", "DROP")
+
+
+@dataclass(frozen=True)
 class LostPackets:
     """A share of the packets to a machine is lost."""
 
@@ -262,11 +307,6 @@ def start(cluster: World, machine: Machine) -> None:
     )
 
 
-def firewall(machine: Machine, *rule: str) -> None:
-    """Change a rule of a machine's firewall, which netproxy changes as well."""
-    run("nsenter", f"--net={network.NAMESPACES / machine.namespace}", "iptables", "--wait", *rule)
-
-
 def send(cluster: World, machine: Machine, service: str, number: signal.Signals) -> None:
     """Send a signal to a service if it runs."""
     pid = cluster.process_of(machine, service)
@@ -276,18 +316,27 @@ def send(cluster: World, machine: Machine, service: str, number: signal.Signals)
 
 
 def draw(chance: random.Random, lab: Lab) -> list[Fault]:
-    """Draw the faults of one round: of all machines, or of at most one control plane and of some nodes."""
-    if chance.random() < 0.1:
-        return [PowerCutOfAll(tuple(lab.machines))]
+    """Draw the faults of one round: an outage, or faults of at most one control plane and of some nodes."""
+    if chance.random() < 0.2:
+        everything, controls = tuple(lab.machines), tuple(lab.controls)
+        outages = [[PowerCutOfAll(everything)], [Pause(everything)], [Pause(controls)], [*map(FullDisk, controls)]]
+        return chance.choice(outages)
     # A majority of three survives one.
     controls, nodes = chance.choice([(0, 1), (0, 2), (1, 0), (1, 1), (1, 1), (1, 2)])
     machines = [*chance.sample(lab.controls, controls), *chance.sample(lab.nodes, nodes)]
     return [_draw_one(chance, lab, machine) for machine in machines]
 
 
+def machines_of(faults: Sequence[Fault], *kinds: type) -> set[str]:
+    """Return the names of the machines that have faults, or faults of some kinds."""
+    chosen = [fault for fault in faults if isinstance(fault, kinds or object)]
+    return {machine.name for fault in chosen for machine in getattr(fault, "machines", None) or [fault.machine]}
+
+
 def _draw_one(chance: random.Random, lab: Lab, machine: Machine) -> Fault:
     is_control = machine in lab.controls
     service = chance.choice(CONTROL_SERVICES if is_control else NODE_SERVICES)
+    ports = (APISERVER_PORT, STORE_PORT, STORE_PEER_PORT) if is_control else (APISERVER_PORT, NODE_AGENT_PORT)
     others = tuple(other for other in lab.machines if other != machine)
     faults: Sequence[Fault] = [
         PowerCut(machine),
@@ -301,5 +350,10 @@ def _draw_one(chance: random.Random, lab: Lab, machine: Machine) -> Fault:
         StoppedService(machine, service),
         FullDisk(machine),
         SlowNetwork(machine, chance.choice([20, 200])),
+        Pause((machine,)),
+        OneWayCut(machine, chance.choice(["INPUT", "OUTPUT"])),
+        PortCut(machine, chance.choice(ports)),
+        SlowDisk(machine, chance.choice([200, 2000])),
+        StarvedCPU(machine, chance.choice([300, 2000])),
     ]
     return chance.choice(faults)

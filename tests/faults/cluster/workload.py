@@ -6,10 +6,13 @@ import json
 import random
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 
 from tests.e2e.cluster import REPOSITORY, World
+from tests.support.eventually import eventually_sync
 
 WRITER = REPOSITORY / "tests" / "e2e" / "writer.py"
 
@@ -40,6 +43,32 @@ def change_deployment(cluster: World, chance: random.Random) -> None:
     )
     done = cluster.run("--request-timeout", "5s", *change)
     print(f"    steer {' '.join(change)}: {done.code} {done.err.strip()[:200]}", flush=True)
+
+
+def start_deployment(cluster: World, namespace: str, name: str, timeout_s: float) -> Future[float]:
+    """Create a Deployment in the background, and delete it when it runs; the result is the seconds until it ran."""
+
+    def insist(*words: str, unless: str = "\0") -> None:
+        def is_done() -> bool:
+            done = cluster.run("--request-timeout", "5s", "-n", namespace, *words)
+            return done.code == 0 or unless in done.err
+
+        eventually_sync(is_done, timeout_s)
+
+    def deploy() -> float:
+        began = time.monotonic()
+        image = ("--image", "steersman.local/busybox:1", "--", "sleep", "1000000")
+        insist("create", "deployment", name, *image, unless="already exists")
+        insist("wait", f"deploy/{name}", "--for", "jsonpath={.status.readyReplicas}=1", "--timeout", "5s")
+        took_s = time.monotonic() - began
+        insist("delete", f"deploy/{name}", "--ignore-not-found", "--wait=false")
+        return took_s
+
+    thread = ThreadPoolExecutor(1)
+    try:
+        return thread.submit(deploy)
+    finally:
+        thread.shutdown(wait=False)
 
 
 def assert_nothing_is_lost(writer: subprocess.Popen[str], timeout_s: float) -> None:
