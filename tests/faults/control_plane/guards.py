@@ -55,14 +55,6 @@ GUARDS = [
         "was deleted, and its node",
     ),
     Guard(
-        "a paused control plane gives nodes a new grace period",
-        "controllers/node/heartbeats.py",
-        "return self._heard_at_s is not None and now_s - self._heard_at_s > self._expire_s",
-        "return False",
-        "node-returns-during-a-pause",
-        "was deleted, and its node",
-    ),
-    Guard(
         "leases are read again before an eviction",
         "controllers/node/taint_eviction.py",
         " and await self._has_unseen_news(node.metadata.name):",

@@ -50,9 +50,7 @@ SCENARIOS = {
     "node-off": Scenario(1, lambda c: [(1, 20, faults.power_cut(_fenced(c)))]),
     "node-cut-off": Scenario(1, lambda c: [(1, 20, _cut_off(c))]),
     "node-returns-by-another-apiserver": Scenario(3, lambda c: [(1, 19.5, _cut_off(c))]),
-    "node-returns-during-a-pause": Scenario(
-        1, lambda c: [(1, 290, _cut_off(c)), (285, 40, faults.pause(*c.controls))]
-    ),
+    "node-returns-during-a-pause": Scenario(1, lambda c: [(1, 290, _cut_off(c)), (285, 40, faults.pause(*c.controls))]),
     "control-plane-paused": Scenario(1, lambda c: [(1, 60, faults.pause(*c.controls))]),
     "all-nodes-cut-off": Scenario(1, lambda c: [(1, 30, _all_cut_off(c))]),
     "all-nodes-cut-off-and-an-agent-dead": Scenario(
