@@ -20,7 +20,8 @@ class LeaderMonitor:
     def __init__(self, has_leader: Callable[[], bool], election_timeout_s: float) -> None:
         self._has_leader = has_leader
         self._period_s = election_timeout_s
-        self._listeners: set[Callable[[], None]] = set()
+        # An ordered set.
+        self._listeners: dict[Callable[[], None], None] = {}
         self._timer: asyncio.TimerHandle | None = None
 
     @contextmanager
@@ -35,13 +36,13 @@ class LeaderMonitor:
             return
         if not self._has_leader():
             raise NoLeader
-        self._listeners.add(on_loss)
+        self._listeners[on_loss] = None
         if self._timer is None:
             self._schedule(0)
         try:
             yield
         finally:
-            self._listeners.discard(on_loss)
+            self._listeners.pop(on_loss, None)
             if not self._listeners and self._timer is not None:
                 self._timer.cancel()
                 self._timer = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from lab.machines import process_tree
 from tests.e2e.cluster import World, command_of, is_ready
 from tests.support.eventually import eventually_sync
 
+RECHECK_S = 0.5
 UID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 CONTAINER = re.compile(r"\b[0-9a-f]{64}\b")
 
@@ -24,6 +26,9 @@ def assert_holds(check: Callable[[], list[str]], timeout_s: float) -> None:
     found: list[str] = []
 
     def holds() -> bool:
+        if found:
+            # A check takes CPU time from the cluster that it waits for.
+            time.sleep(RECHECK_S)
         found[:] = check()
         return not found
 

@@ -29,7 +29,7 @@ CONTROL_SERVICES = ("store", "apiserver", "scheduler", "controllers")
 NODE_SERVICES = ("nodeagent", "netproxy", "containerd", "addons.dns", "addons.local_volumes")
 NODE_AGENT_PORT = 10250
 HOUR_S = 3600
-MEGABYTE = 2**20
+MEGABYTE, BLOCK = 2**20, 4096
 STARTED_WITHIN_S = 180
 
 
@@ -292,9 +292,11 @@ class FullDisk:
     def inject(self, cluster: World) -> None:
         assert self.machine.home.is_mount(), f"{self.machine.home} is not a file system of its own"
         # Services write as well, so the free space is known only when there is none.
-        with self._file.open("wb", buffering=0) as file, pytest.raises(OSError, match="No space left"):
-            while True:
-                file.write(bytes(MEGABYTE))
+        with self._file.open("wb", buffering=0) as file:
+            for step in (64 * MEGABYTE, MEGABYTE, BLOCK):
+                with pytest.raises(OSError, match="No space left"):
+                    while True:
+                        os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, step)
 
     def heal(self, cluster: World) -> None:
         self._file.unlink(missing_ok=True)

@@ -40,7 +40,8 @@ from tests.support.eventually import eventually_sync
 SEEDS = int(os.environ.get("STORE_FAULT_SEEDS", "1"))
 FIRST = int(os.environ.get("STORE_FAULT_FIRST_SEED", "1"))
 MINUTES = float(os.environ.get("CLUSTER_FAULT_MINUTES", "1"))
-DISK = "320M"
+# Enough for a pool of local volumes. Only written blocks take memory.
+DISK = "2G"
 REBOOTS = (PowerCut, PowerCutOfAll, WrongClock)
 # Namespace of the new Deployments, and the time after which one is reported as late.
 NEW, NEW_DEPLOYMENT_S = "new", 30
@@ -61,7 +62,7 @@ def mount_disk(home: Path) -> None:
     """Mount an ext4 file system that is in memory, so that other users of this computer's disk do not slow it."""
     home.mkdir(parents=True)
     run("mount", "-t", "tmpfs", "tmpfs", home)
-    run("mkfs.ext4", "-q", "-m", "0", "-b", "4096", home / "disk", DISK)
+    run("mkfs.ext4", "-q", "-m", "0", "-b", "4096", "-N", "20000", "-J", "size=16", home / "disk", DISK)
     run("mount", "-o", "loop", home / "disk", home)
 
 
@@ -104,7 +105,7 @@ def inject_faults(cluster: World, chance: random.Random) -> list[Fault]:
         print(f"  {description}", flush=True)
         injected += faults
         with ExitStack() as healing:
-            # A machine starts only if the disks and the network work, so these are healed last.
+            # Healed in reverse: a machine starts only if the disks and the network work.
             for fault in sorted(faults, key=lambda each: not isinstance(each, REBOOTS)):
                 fault.inject(cluster)
                 healing.callback(fault.heal, cluster)

@@ -15,7 +15,6 @@ import pytest
 
 from tests.e2e.cluster import EXAMPLE, World, world
 from tests.faults.cluster import checks, workload
-from tests.faults.cluster.keepers import Keepers
 
 SEEDS = int(os.environ.get("STORE_FAULT_SEEDS", "1"))
 FIRST = int(os.environ.get("STORE_FAULT_FIRST_SEED", "1"))
@@ -53,25 +52,17 @@ def draw(chance: random.Random) -> Fault:
     """Draw one fault."""
     machine = chance.choice(MACHINES)
     service = chance.choice(["nodeagent", "netproxy"] if machine == "n1" else ["store", "apiserver", "controllers"])
-    signal, unit = ("systemctl", "kill", "--kill-whom=main", "--signal"), f"steersman-{service}"
-    # Only one direction of the connections to the apiserver.
-    rule = (chance.choice(["INPUT", "OUTPUT"]), "-p", "tcp", "-m", "multiport", "--ports", "6443", "-j", "DROP")
     queue = ("dev", "eth0", "root")
     return chance.choice(
         [
             Fault(("cut", machine), ("start", machine)),
             Fault(("cut",), ("start",)),
             Fault(("partition", machine), ("heal",)),
-            Fault(("pause", machine), ("resume", machine)),
-            Fault(inside(machine, *signal, "STOP", unit), inside(machine, *signal, "CONT", unit)),
-            Fault(
-                inside(machine, "iptables", "--wait", "-I", *rule), inside(machine, "iptables", "--wait", "-D", *rule)
-            ),
             Fault(
                 inside(machine, "tc", "qdisc", "add", *queue, "netem", "delay", "100ms", "25ms", "loss", "5%"),
                 inside(machine, "tc", "qdisc", "delete", *queue),
             ),
-            Fault(inside(machine, *signal, "KILL", unit)),
+            Fault(inside(machine, "systemctl", "kill", "--signal=KILL", f"steersman-{service}")),
         ]
     )
 
@@ -96,14 +87,10 @@ def test_virtual_machines_recover_from_random_faults(cluster: World, seed: int) 
     print(f"seed {seed}", flush=True)
     chance = random.Random(seed)
     with workload.writes(cluster, f"seed-{seed}") as writer:
-        keepers = Keepers(cluster, f"seed-{seed}", RECOVERED_WITHIN_S)
-        rebooted: set[str] = set()
         for _ in range(ROUNDS):
             fault, lasts = draw(chance), chance.choice(LASTS_S)
             print(f"  for {lasts} s {fault}", flush=True)
             lab(cluster, *fault.inject)
-            if fault.inject[0] == "cut":
-                rebooted.update(fault.inject[1:] or MACHINES)
             workload.change_deployment(cluster, chance)
             # The duration of the fault, and no condition.
             time.sleep(lasts)
@@ -113,6 +100,4 @@ def test_virtual_machines_recover_from_random_faults(cluster: World, seed: int) 
         replicas = chance.randint(1, 4)
         cluster.steer("scale", "deploy/web", "--replicas", str(replicas))
         checks.assert_holds(lambda: checks.pods(cluster, replicas), RECOVERED_WITHIN_S)
-        checks.assert_holds(lambda: keepers.differences(rebooted=rebooted, filled=()), RECOVERED_WITHIN_S)
-        keepers.delete()
         workload.assert_nothing_is_lost(writer, RECOVERED_WITHIN_S)

@@ -36,6 +36,7 @@ from tests.faults.control_plane.node import SimulatedNode
 from tests.faults.control_plane.processes import Machine, Process, Simulation
 from tests.faults.control_plane.store import QuietStorage, Store
 
+PACKAGES = ("apiserver", "controllers", "grpcwire", "scheduler", "steersman", "store")
 NODES = ("n1", "n2", "n3")
 # The control loops of the workloads, and all that delete pods or volumes.
 ENABLED = {
@@ -43,6 +44,20 @@ ENABLED = {
     *("node-lifecycle", "pod-garbage-collector", "persistentvolume-binder", "volume-protection"),
 }
 COLLECTED = ("pods", "replicasets", "deployments", "statefulsets", "daemonsets", "jobs", "persistentvolumeclaims")
+
+
+def _hash_without_addresses() -> None:
+    """Hash the services' objects by the order of their first use, so that the order of their sets replays."""
+    numbers: dict[int, tuple[int, object]] = {}
+
+    def number(obj: object) -> int:
+        # The object stays alive, so that no other one gets its address.
+        return numbers.setdefault(id(obj), (len(numbers), obj))[0]
+
+    for name, module in list(sys.modules.items()):
+        for each in list(vars(module).values()) if name.partition(".")[0] in PACKAGES else []:
+            if isinstance(each, type) and each.__module__ == name and each.__hash__ is object.__hash__:
+                each.__hash__ = number
 
 
 class Cluster:
@@ -83,6 +98,7 @@ class Cluster:
         return next(machine for machine, manager in self._managers.items() if manager.leads())
 
     def _replace_system(self) -> None:
+        _hash_without_addresses()
         grpc_server.Listener = network.Listener
         time.monotonic = lambda: self.simulation.now
         time.clock_gettime = lambda _: self.simulation.now
