@@ -18,6 +18,7 @@ def digests(output: str) -> dict[str, str]:
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_some_seeds_keep_the_invariants_and_replay_exactly() -> None:
     first = simulate("--only", "1", "2", "3", "4", "6", "14", "20", hash_seed="1")
     assert first.returncode == 0
