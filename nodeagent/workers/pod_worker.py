@@ -158,6 +158,9 @@ class PodWorker:
     def vanish(self) -> None:
         """Accept that the pod is no longer in the apiserver, or in the node's manifests."""
         self._gone = True
+        if isinstance(self._publisher, StatusWriter):
+            # A node may not read a successor of the same name, so the writer alone would retry for ever.
+            self._publisher.gone = True
         self.wake()
 
     def evict(self, verdict: Rejection) -> None:

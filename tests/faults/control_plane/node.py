@@ -249,7 +249,7 @@ class _Worker:
             self.wake()
 
     def vanish(self) -> None:
-        self._is_gone = True
+        self._is_gone = self._writer.gone = True
         self.wake()
 
     def evict(self, verdict) -> None:
