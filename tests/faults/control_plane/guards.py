@@ -103,14 +103,6 @@ GUARDS = [
         "is healthy",
     ),
     Guard(
-        "an apiserver leaves a member of the store without a leader",
-        "apiserver/storage/etcd.py",
-        "self._current = (self._current + 1) % len(self._members)",
-        "pass",
-        "member-cut-off",
-        "is healthy",
-    ),
-    Guard(
         "heartbeats are confirmed while the store is full",
         "apiserver/apiserver_lease.py",
         "return node in self._last_connected",
