@@ -45,6 +45,13 @@ _TIMESTAMP = "google.protobuf.Timestamp"
 _STRING_VALUE = "google.protobuf.StringValue"
 _INT_OR_STRING = "steersman.meta.v1.IntOrString"
 _OBJECT_META = "steersman.meta.v1.ObjectMeta"
+# Messages that Kubernetes writes as the list in their field `items`. Both forms are read.
+STRING_LISTS = frozenset(
+    {
+        *(f"steersman.{area}.v1.ExtraValue" for area in ("authentication", "authorization", "certificates")),
+        "steersman.authentication.v1.AttestationValue",
+    }
+)
 # Messages that hold JSON of any form as bytes.
 _JSON = frozenset({"steersman.meta.v1.FieldsV1", "steersman.meta.v1.RawExtension"})
 
@@ -342,6 +349,8 @@ class _Decoder:
                 message.raw = json.dumps(value, separators=(",", ":"), allow_nan=False).encode()
             except (TypeError, ValueError):
                 self.fail(path, "expected a value that JSON can hold")
+        elif name in STRING_LISTS and isinstance(value, list):
+            self.message(message, {"items": value}, path)
         elif isinstance(value, Mapping):
             self.message(message, self._without_type(message, value, path), path)
         else:
@@ -507,7 +516,9 @@ def _encode_into(message: Message, data: dict[str, Any]) -> None:
         if field.is_repeated:
             data[field.json_name] = {} if is_map(field) else []
         else:
-            data[field.json_name] = {} if field.message_type is not None else getattr(message, field.name)
+            data[field.json_name] = (
+                {} if field.message_type is not None else _encode_value(field, getattr(message, field.name))
+            )
     for field, value in message.ListFields():
         if is_map(field):
             if exact_values.is_hidden(field):
@@ -573,5 +584,4 @@ def encode_value(message: Any) -> Any:
 def show_time(stamp: Any) -> str:
     """Return a timestamp in Kubernetes' form: whole seconds, or microseconds if there are any."""
     moment: datetime = stamp.ToDatetime(tzinfo=UTC)
-    pattern = "%Y-%m-%dT%H:%M:%S.%fZ" if stamp.nanos else "%Y-%m-%dT%H:%M:%SZ"
-    return moment.strftime(pattern)
+    return moment.isoformat(timespec="microseconds" if stamp.nanos else "seconds").replace("+00:00", "Z")
