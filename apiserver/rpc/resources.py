@@ -110,7 +110,7 @@ class ResourceHandlers:
         selector = self._selector(request.namespace, "", request.label_selector, request.field_selector)
         if request.limit < 0:
             raise errors.BadRequest("limit", f"{request.limit} is negative")
-        if not request.continue_token:
+        if not request.continue_token and not request.is_exact:
             cached = await self._registry.read_all(selector, since=_revision(request.resource_version))
             if cached is not None:
                 return await self._page_of(*cached, request)
@@ -143,7 +143,7 @@ class ResourceHandlers:
 
     async def _select(self, selector: WatchSelector, request: ListRequest) -> tuple[list[Stored], ListMeta]:
         """Return a page of the matching objects, from as many pages of the store as it takes."""
-        start = Continuation("", 0)
+        start = Continuation("", await self._exact_revision(request) if request.is_exact else 0)
         if request.continue_token:
             list_prefix = self._registry.key_prefix(selector.namespace)
             start = decode(request.continue_token, self._registry.prefix, list_prefix)
@@ -183,6 +183,14 @@ class ResourceHandlers:
             if matches_all:
                 metadata.remaining_item_count = remaining
         return chosen, metadata
+
+    async def _exact_revision(self, request: ListRequest) -> int:
+        revision, cache = _revision(request.resource_version), self._registry.cache
+        if not revision:
+            raise errors.BadRequest("resource_version", "required with is_exact")
+        if revision > cache.revision and not await cache.wait_for_revision(revision):
+            raise errors.RevisionCompacted(revision, cache.revision)
+        return revision
 
     async def watch(self, user: User, request: WatchRequest, context: Any) -> AsyncIterator[Batch]:
         """Watch."""
