@@ -69,6 +69,9 @@ def control_identities(hosts: Sequence[str], service_networks: str) -> list[Iden
         IdentityFile("image-cache", "lab:image-cache", hosts=["image-cache", *local]),
         IdentityFile("metrics", "system:metrics", ["system:monitoring"]),
         IdentityFile("ingress", "system:ingress", hosts=["ingress", xds.HOST, *local]),
+        IdentityFile(
+            "kube-api", "system:kube-api", hosts=[*apiserver_hosts[1:], "kubernetes.default.svc.cluster.local"]
+        ),
         IdentityFile("admin", ADMIN, [MASTERS]),
     ]
 

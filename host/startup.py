@@ -27,7 +27,7 @@ from host.subprocesses import CommandFailed, run
 # Time in which the machine makes no progress (`host.deadline`).
 START_DEADLINE_S = 90.0
 _NODE_CLIENTS = ("nodeagent", "netproxy", "dns")
-_CONTROL_CLIENTS = ("scheduler", "controllers", "cloud-controllers", "ingress")
+_CONTROL_CLIENTS = ("scheduler", "controllers", "cloud-controllers", "ingress", "kube-api")
 
 
 class StartFailed(Exception):

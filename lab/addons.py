@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from steersman.client import connect
 
-from host.addons import catalog, objects
+from host.addons import catalog, kube_api, objects
 from host.addons.catalog import AddonSettings
 from lab.certificates import admin_context
 from lab.layout import Lab
@@ -18,7 +18,7 @@ def settings_of(lab: Lab, settings: LabSettings) -> AddonSettings:
 
 def has_objects(lab: Lab, settings: LabSettings) -> bool:
     """Return whether an enabled addon has objects in the cluster."""
-    return bool(catalog.objects(settings_of(lab, settings)))
+    return kube_api.NAME in settings.addons or bool(catalog.objects(settings_of(lab, settings)))
 
 
 async def write_objects(lab: Lab, before: LabSettings, now: LabSettings) -> None:
@@ -26,3 +26,4 @@ async def write_objects(lab: Lab, before: LabSettings, now: LabSettings) -> None
     former, wanted = settings_of(lab, before), settings_of(lab, now)
     async with connect(admin_context(lab)) as api:
         await objects.write(api, catalog.initial_objects(wanted), catalog.objects(former), catalog.objects(wanted))
+        await objects.publish_kube_api(api, before.addons, now.addons)

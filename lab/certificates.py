@@ -30,7 +30,7 @@ def ensure(lab: Lab, now: datetime) -> None:
     issue(
         folder, control_identities([str(control.address) for control in lab.controls], SERVICE_CIDR), authorities, now
     )
-    for name in ("scheduler", "controllers", "cloud-controllers", "ingress"):
+    for name in ("scheduler", "controllers", "cloud-controllers", "ingress", "kube-api"):
         configure(folder, name, lab.name, lab.apiservers, folder / "ca.crt")
     for node in lab.nodes:
         node.pki.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -52,7 +52,6 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "logs": ("logs", "Print the logs of a container"),
     "patch": ("patch", "Update fields of objects with a patch"),
     "port-forward": ("port_forward", "Forward local ports to a pod"),
-    "proxy": ("proxy", "Explain what to use instead of an API proxy"),
     "replace": ("replace", "Replace objects with manifests"),
     "rollback": ("rollback", "Roll back a release to an earlier revision"),
     "rollout": ("rollout", "Manage the rollout of a workload"),
@@ -74,7 +73,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
 # Commands of the server distribution, installed as entry points of this group.
 GROUP = "steersman.commands"
 OTHERS: dict[str, str] = {
-    "addons": "List, enable and disable addons: ingress, metrics, dashboard",
+    "addons": "List, enable and disable addons: ingress, metrics, dashboard, kube-api",
     "backup": "Save the objects and keys of a cluster, without volume data",
     "certificates": "List and renew the certificates of a local cluster",
     "doctor": "Check this machine and the cluster, and name remedies",
@@ -82,8 +81,10 @@ OTHERS: dict[str, str] = {
     "image": "Load local images into the nodes of a local cluster",
     "init": "Create a cluster with this machine as its first control plane",
     "join": "Add this machine to a cluster",
+    "kubeconfig": "Let kubectl, helm and k9s use this cluster",
     "lab": "Create test clusters of several machines, and inject faults",
     "node": "Stop, start and enter machines of a local cluster",
+    "proxy": "Serve Kubernetes' REST API on this machine's loopback",
     "reset": "Remove this machine from its cluster",
     "restart": "Restart this machine's services after an upgrade",
     "restore": "Start a local cluster from a backup",
@@ -112,7 +113,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
         *("cluster-info", "addons", "backup", "restore", "store"),
         *("cordon", "uncordon", "drain", "taint", "certificate", "auth"),
     ),
-    "Use the API": ("api", "api-resources", "api-versions", "proxy"),
+    "Use the API": ("api", "api-resources", "api-versions", "kubeconfig", "proxy"),
     "Configure steer": ("config", "completion", "version"),
 }
 

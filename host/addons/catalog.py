@@ -10,8 +10,8 @@ from typing import Any
 from steersman import xds
 
 from host import requirements
-from host.addons import dashboard
-from host.services.command_lines import ControlPlane, python, tls
+from host.addons import dashboard, kube_api
+from host.services.command_lines import APISERVER_PORT, ControlPlane, python, tls
 from host.services.program import Program
 
 
@@ -89,6 +89,20 @@ def _ingress(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
     return [Program("ingress", command, niceness=5)]
 
 
+def _kube_api(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
+    """Return the translator of Kubernetes' REST API, which runs beside each apiserver."""
+    identity = control.pki / f"{kube_api.NAME}.pem"
+    command = python(
+        "addons.kube_api",
+        f"--config={identity.with_suffix('.config')}",
+        f"--bind-address=:{kube_api.PORT}",
+        f"--apiserver={control.machine.address}:{APISERVER_PORT}",
+        f"--tls-cert-file={identity}",
+        f"--tls-private-key-file={identity}",
+    )
+    return [Program(kube_api.NAME, command)]
+
+
 def _balancer(settings: AddonSettings) -> list[dict[str, Any]]:
     """Return the Service that gives all ingress controllers one address, which outlives any of them."""
     if not settings.has_balancers:
@@ -123,6 +137,12 @@ ADDONS = {
             (80, 443, 10254, xds.PORT),
             control_programs=_ingress,
             objects=_balancer,
+        ),
+        Addon(
+            kube_api.NAME,
+            "Kubernetes' REST API at kubernetes.default:443, for operators and other programs in pods",
+            ports=(kube_api.PORT,),
+            control_programs=_kube_api,
         ),
         Addon(
             "metrics",

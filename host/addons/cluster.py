@@ -127,6 +127,7 @@ async def replace(chosen: MachineSettings, pods: Sequence[Pod]) -> None:
 async def _write(api: Api, chosen: MachineSettings, before: Sequence[str], wanted: Sequence[str]) -> None:
     former, now = settings_of(chosen, before), settings_of(chosen, wanted)
     await objects.write(api, catalog.initial_objects(now), _objects(chosen, former), _objects(chosen, now))
+    await objects.publish_kube_api(api, before, wanted)
 
 
 def _objects(chosen: MachineSettings, settings: AddonSettings) -> list[dict[str, Any]]:

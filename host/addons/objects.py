@@ -10,12 +10,22 @@ from steersman import errors, kinds, until
 from steersman.client import Api
 from steersman.manifests import codec
 
+from host.addons import kube_api
 from host.addons.catalog import AddonError
 from host.deadline import Deadline, wait_for
 
 MANAGER = "steer-addons"
 READY_S = 60.0
 Manifest = dict[str, Any]
+
+
+async def publish_kube_api(api: Api, before: Sequence[str], enabled: Sequence[str]) -> None:
+    """Let the Service `kubernetes` follow the addon `kube-api`, given the names of addons. Raises AddonError."""
+    try:
+        if kube_api.NAME in (*before, *enabled):
+            await kube_api.publish(api, is_enabled=kube_api.NAME in enabled)
+    except errors.ApiError as error:
+        raise AddonError(f"cannot change the ports of the Service kubernetes: {error.message}") from error
 
 
 async def write(api: Api, initial: Sequence[Manifest], former: Sequence[Manifest], wanted: Sequence[Manifest]) -> None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @click.group()
 def addons() -> None:
-    """List, enable and disable addons: ingress, metrics and the dashboard.
+    """List, enable and disable addons: ingress, metrics, the dashboard and kube-api.
 
     They are those of a local cluster, or of the cluster of several machines of which this computer is a control plane.
     """

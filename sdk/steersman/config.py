@@ -162,7 +162,9 @@ def in_pod(environment: Mapping[str, str], account: Path) -> Context | None:
         environment: the program's environment.
         account: mount path of the service account.
     """
-    host, port = environment.get("KUBERNETES_SERVICE_HOST", ""), environment.get("KUBERNETES_SERVICE_PORT", "")
+    host = environment.get("KUBERNETES_SERVICE_HOST", "")
+    # With the addon kube-api, the Service's first port is the REST API's.
+    port = environment.get("KUBERNETES_SERVICE_PORT_GRPC") or environment.get("KUBERNETES_SERVICE_PORT", "")
     token, authority = account / "token", account / "ca.crt"
     if not host or not port or not token.exists() or not authority.exists():
         return None

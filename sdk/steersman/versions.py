@@ -9,6 +9,8 @@ from steersman.client import Api
 from steersman.meta.v1.version_pb2 import Version, VersionRequest
 
 UNKNOWN = "unknown"
+# The version of Kubernetes whose API and semantics Steersman has.
+KUBERNETES = "1.37.0"
 
 
 async def of_server(api: Api) -> Version:

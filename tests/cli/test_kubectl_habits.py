@@ -120,7 +120,7 @@ def test_other_words_of_kubectl(cluster: Cluster) -> None:
     assert (
         cluster.steer("get", "ns/default", "-o", "name", "--kubeconfig", str(cluster.config)) == "namespace/default\n"
     )
-    proxy = cluster.run("proxy", "--port=8080")
+    proxy = cluster.run("proxy", "svc/web")
     assert proxy.code == 2 and "steer port-forward" in proxy.err
 
 

@@ -27,6 +27,18 @@ def program(name: str) -> Path:
     return path
 
 
+def kubeconfig(cluster: dict[str, str], user: dict[str, str]) -> dict[str, object]:
+    """Return a client configuration with one context."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "current-context": "test",
+        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
+        "clusters": [{"name": "test", "cluster": cluster}],
+        "users": [{"name": "admin", "user": user}],
+    }
+
+
 class KubernetesPlane:
     """etcd and kube-apiserver with mutual TLS, RBAC and the default admission plugins. `close` ends all processes."""
 
@@ -93,15 +105,8 @@ class KubernetesPlane:
         self._tls = ssl.create_default_context(cafile=ca)
         self._tls.load_cert_chain(admin)
         cluster = {"server": f"https://{self.address}", "certificate-authority": str(ca)}
-        configuration = {
-            "apiVersion": "v1",
-            "kind": "Config",
-            "current-context": "test",
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
-            "clusters": [{"name": "test", "cluster": cluster}],
-            "users": [{"name": "admin", "user": {"client-certificate": str(admin), "client-key": str(admin)}}],
-        }
-        self.kubeconfig.write_text(json.dumps(configuration))
+        user = {"client-certificate": str(admin), "client-key": str(admin)}
+        self.kubeconfig.write_text(json.dumps(kubeconfig(cluster, user)))
 
     def check_running(self) -> None:
         """Fail, with the logs, if a program has ended."""

@@ -21,9 +21,10 @@ from steersman import errors, kinds
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.client import Api
 from steersman.manifests import codec, files
+from steersman.versions import KUBERNETES
 
-# The version whose API and semantics Steersman has. Charts compare it with the `kubeVersion` that they need.
-VERSION = {"major": "1", "minor": "37", "gitVersion": "v1.37.0"}
+# Charts compare it with the `kubeVersion` that they need.
+VERSION = {**dict(zip(("major", "minor"), KUBERNETES.split(".")[:2], strict=True)), "gitVersion": f"v{KUBERNETES}"}
 TIMEOUT_S = 30.0
 VERBS = ("get", "list")
 

@@ -133,10 +133,10 @@ def versions_of(definition: Any) -> list[CustomKind]:
                 file=file,
             )
         )
-    return sorted(found, key=lambda kind: _priority(kind.version))
+    return sorted(found, key=lambda kind: version_rank(kind.version))
 
 
-def _priority(version: str) -> tuple[int, ...] | tuple[int, str]:
+def version_rank(version: str) -> tuple[int, ...] | tuple[int, str]:
     """Return the sort key of a version: v2, v1, v1beta2, v1alpha1, then others by name."""
     import re
 

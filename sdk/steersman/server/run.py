@@ -18,7 +18,11 @@ class StartError(Exception):
     """The service cannot start. The message is one line for the operator."""
 
 
-def run(main: Callable[[asyncio.Event], Awaitable[None]]) -> None:
+def run(
+    main: Callable[[asyncio.Event], Awaitable[None]],
+    *,
+    loop_factory: Callable[[], asyncio.AbstractEventLoop] | None = None,
+) -> None:
     """Run `main(stop)` until it returns. SIGTERM and SIGINT set `stop`.
 
     A `StartError`, or another error of the configuration, ends the process with exit code 1 and one line on standard
@@ -48,7 +52,8 @@ def run(main: Callable[[asyncio.Event], Awaitable[None]]) -> None:
         await main(stop)
 
     try:
-        asyncio.run(supervise())
+        with asyncio.Runner(loop_factory=loop_factory) as runner:
+            runner.run(supervise())
     except (StartError, BindError, TLSFileError, UnknownTransportError, UnsupportedFormat) as error:
         print(f"error: {error}", file=sys.stderr)  # noqa: T201
         raise SystemExit(1) from None

@@ -1,0 +1,44 @@
+"""The protocols that a TLS client offers, read from its first record (RFC 8446, 4.1.2, and RFC 7301)."""
+
+from __future__ import annotations
+
+RECORD_HEADER_BYTES = 5
+_HANDSHAKE, _ALPN = 22, 16
+# The record's header, the type and length of the message, the version and the random bytes.
+_FIXED_BYTES = RECORD_HEADER_BYTES + 4 + 2 + 32
+
+
+def record_size(header: bytes) -> int:
+    """Return the bytes of a handshake record with its header; 0 if it is none."""
+    is_handshake = len(header) >= RECORD_HEADER_BYTES and header[0] == _HANDSHAKE
+    return RECORD_HEADER_BYTES + int.from_bytes(header[3:5], "big") if is_handshake else 0
+
+
+def is_grpc(record: bytes) -> bool:
+    """Return whether a client speaks only HTTP/2, as gRPC clients do. REST clients offer HTTP/1.1 too, or nothing."""
+    offered = _protocols(record)
+    return b"h2" in offered and b"http/1.1" not in offered
+
+
+def _protocols(record: bytes) -> list[bytes]:
+    rest = record[_FIXED_BYTES:]
+    # The session, the ciphers and the compression methods.
+    for length_bytes in (1, 2, 1):
+        _, rest = _split(rest, length_bytes)
+    extensions, _ = _split(rest, 2)
+    while extensions:
+        kind = int.from_bytes(extensions[:2], "big")
+        content, extensions = _split(extensions[2:], 2)
+        if kind == _ALPN:
+            names, found = _split(content, 2)[0], []
+            while names:
+                name, names = _split(names, 1)
+                found.append(name)
+            return found
+    return []
+
+
+def _split(data: bytes, length_bytes: int) -> tuple[bytes, bytes]:
+    """Return a value that its length precedes, and the rest."""
+    end = length_bytes + int.from_bytes(data[:length_bytes], "big")
+    return data[length_bytes:end], data[end:]

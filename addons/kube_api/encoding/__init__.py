@@ -1,0 +1,1 @@
+"""Objects and errors in the forms of the REST API."""

@@ -1,0 +1,1 @@
+"""Paths, discovery and verbs of the REST API."""

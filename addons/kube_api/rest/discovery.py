@@ -1,0 +1,95 @@
+"""The discovery documents: groups, versions and resources, in the aggregated form and in the older one."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from addons.kube_api.encoding.json_form import Document
+from addons.kube_api.rest.resources import Groups, Resource, Subresource
+
+AGGREGATED = "g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
+
+
+def aggregated(groups: Groups, *, is_core: bool) -> Document:
+    """Return all resources of the core group, or of all other groups."""
+    items = [
+        {
+            "metadata": {"name": group} if group else {},
+            "versions": [
+                {"version": version, "resources": list(map(_aggregated_row, _sorted(found))), "freshness": "Current"}
+                for version, found in versions.items()
+            ],
+        }
+        for group, versions in groups.items()
+        if is_core != bool(group)
+    ]
+    return {"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items}
+
+
+def document(groups: Groups, path: Sequence[str], host: str) -> Document | None:
+    """Return the document of a path in the older form; None if it has none."""
+    match path:
+        case ["api"]:
+            addresses = [{"clientCIDR": "0.0.0.0/0", "serverAddress": host}]
+            return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": addresses}
+        case ["apis"]:
+            listed = [_group(name, list(versions)) for name, versions in groups.items() if name]
+            return {"kind": "APIGroupList", "apiVersion": "v1", "groups": listed}
+        case ["apis", group] if group and group in groups:
+            return {"kind": "APIGroup", "apiVersion": "v1", **_group(group, list(groups[group]))}
+        case ["api", "v1"]:
+            return _resource_list(groups[""]["v1"])
+        case ["apis", group, version] if group and version in groups.get(group, ()):
+            return _resource_list(groups[group][version])
+    return None
+
+
+def _sorted(resources: Mapping[str, Resource]) -> list[Resource]:
+    return [resources[plural] for plural in sorted(resources)]
+
+
+def _group(name: str, versions: Sequence[str]) -> Document:
+    listed = [{"groupVersion": f"{name}/{version}", "version": version} for version in versions]
+    return {"name": name, "versions": listed, "preferredVersion": listed[0]}
+
+
+def _other_names(resource: Resource) -> Document:
+    names = {"shortNames": resource.kind.short_names, "categories": resource.kind.categories}
+    return {key: value for key, value in names.items() if value}
+
+
+def _type_of(resource: Resource, subresource: Subresource | None = None) -> Document:
+    kind = resource.kind
+    own = subresource.kind if subresource is not None else None
+    return dict(zip(("group", "version", "kind"), own or (kind.group, kind.version, kind.kind), strict=True))
+
+
+def _aggregated_row(resource: Resource) -> Document:
+    subresources = [
+        {"subresource": name, "responseKind": _type_of(resource, each), "verbs": each.verbs}
+        for name, each in sorted(resource.subresources.items())
+    ]
+    return {
+        "resource": resource.kind.plural,
+        "responseKind": _type_of(resource),
+        "scope": "Namespaced" if resource.kind.namespaced else "Cluster",
+        "singularResource": resource.kind.singular,
+        "verbs": resource.verbs,
+        **_other_names(resource),
+        **({"subresources": subresources} if subresources else {}),
+    }
+
+
+def _resource_list(resources: Mapping[str, Resource]) -> Document:
+    rows: list[Document] = []
+    for resource in _sorted(resources):
+        kind = resource.kind
+        common = {"singularName": "", "namespaced": kind.namespaced, "kind": kind.kind}
+        names = {"name": kind.plural, "singularName": kind.singular, **_other_names(resource)}
+        rows.append({**common, **names, "verbs": resource.verbs})
+        for name, each in sorted(resource.subresources.items()):
+            own = _type_of(resource, each) if each.kind is not None else {}
+            own = own if own.get("group") or not own else {"kind": own["kind"]}
+            rows.append({**common, "name": f"{kind.plural}/{name}", "verbs": each.verbs, **own})
+    api_version = next(iter(resources.values())).kind.api_version
+    return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api_version, "resources": rows}

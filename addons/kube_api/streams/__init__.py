@@ -1,0 +1,1 @@
+"""Logs, exec, attach, port-forward and proxy, over HTTP, WebSocket and SPDY."""

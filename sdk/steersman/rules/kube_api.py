@@ -1,0 +1,13 @@
+"""The addon `kube-api` as the cluster shows it: a port of the Service `kubernetes`."""
+
+from __future__ import annotations
+
+from steersman.core.v1 import Service
+
+NAMESPACE, SERVICE, PORT_NAME = "default", "kubernetes", "https"
+REMEDY = "steer addons enable kube-api"
+
+
+def is_enabled(kubernetes: Service | None) -> bool:
+    """Return whether pods can reach the REST API, given the Service `kubernetes`."""
+    return kubernetes is not None and any(port.name == PORT_NAME for port in kubernetes.spec.ports)
