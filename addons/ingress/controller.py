@@ -15,8 +15,9 @@ from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer, Key
 from steersman.networking.v1 import Ingress, IngressClass
+from steersman.rules import kube_api
 
-from addons.ingress.acme.certificate_requests import Requests, requests_of
+from addons.ingress.acme.certificate_requests import CERT_MANAGER, Requests, requests_of, without_acme
 from addons.ingress.backends import Backends
 from addons.ingress.certificates import Certificates
 from addons.ingress.engine import EngineError
@@ -101,6 +102,11 @@ class IngressController:
         finally:
             self._passwords.close()
 
+    def _has_cert_manager(self) -> bool:
+        """Return whether cert-manager is installed and can run; it reads the same annotations."""
+        kubernetes = self._backends.services.shared.get(Key(kube_api.NAMESPACE, kube_api.SERVICE))
+        return kube_api.is_enabled(kubernetes) and self._gateways.is_defined(CERT_MANAGER)
+
     async def _run(self) -> None:
         services = self._backends.services
         informers: list[Informer[Any]] = [
@@ -132,7 +138,10 @@ class IngressController:
                 table = compile_table(ingresses, attachments.hosts)
                 gateways = self._gateways.gateways(attachments)
                 self._passwords.follow({*table.passwords.values()})
-                table.challenges = self.request_certificates(requests_of(ingresses, gateways, table.owners))
+                requests = requests_of(ingresses, gateways, table.owners)
+                table.challenges = self.request_certificates(
+                    without_acme(requests) if self._has_cert_manager() else requests
+                )
                 try:
                     await self._engine.give(self._entries(table))
                 except EngineError as error:

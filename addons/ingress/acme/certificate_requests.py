@@ -22,6 +22,8 @@ _OLD_REQUEST, _DEFAULT_ISSUER = "kubernetes.io/tls-acme", "letsencrypt"
 # Annotations of a Secret that this controller fills.
 ISSUER_NAME, HOST_NAMES = "cert-manager.io/issuer-name", "cert-manager.io/alt-names"
 HOSTS_MAX = 100
+# A definition that every installation of cert-manager has.
+CERT_MANAGER = "certificates.cert-manager.io"
 
 
 @dataclass(frozen=True)
@@ -78,6 +80,11 @@ def requests_of(
             if listener.get("hostname") and references and references[0].get("namespace") in own:
                 add(gateway, issuer, references[0].get("name", ""), [listener["hostname"]])
     return {CertificateRequest(*key, tuple(sorted(names))): sources[key] for key, names in hosts.items()}
+
+
+def without_acme(requests: Requests) -> Requests:
+    """Return the requests that cert-manager cannot serve: only the cluster has the key of its own CA."""
+    return {request: sources for request, sources in requests.items() if request.issuer == CLUSTER}
 
 
 def _issuer(annotations: Mapping[str, str]) -> str:

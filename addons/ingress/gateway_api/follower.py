@@ -67,11 +67,16 @@ class GatewayFollower:
         async with asyncio.TaskGroup() as group:
             self._namespaces.on_change(lambda _old, _new: self.refresh())
             self._definitions.on_change(lambda old, new: self._redefine(group, old, new))
+            self._definitions.on_change(lambda _old, _new: self._on_change())
             group.create_task(self._namespaces.run())
             group.create_task(self._definitions.run())
             await self._definitions.synced()
             for each in _missing_definitions({each.metadata.name for each in self._definitions.shared.list()}):
                 group.create_task(self._create(CustomResourceDefinition, each))
+
+    def is_defined(self, name: str) -> bool:
+        """Return whether the cluster has a CustomResourceDefinition."""
+        return self._definitions.shared.get(Key("", name)) is not None
 
     async def started(self) -> None:
         """Wait for the objects that exist already, but not for ever."""

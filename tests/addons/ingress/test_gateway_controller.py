@@ -22,6 +22,7 @@ from addons.ingress.backends import Backends
 from addons.ingress.controller import IngressController
 from addons.ingress.gateway_api.follower import PLURALS
 from tests.addons.ingress.gateways import gateway, route, rule
+from tests.apiserver.objects import service
 from tests.support.eventually import eventually
 from tests.support.ingress.objects import ingress
 
@@ -49,6 +50,7 @@ class World:
 
     plane: ControlPlane
     engine: Entries
+    controller: IngressController
 
     async def create(self, plural: str, data: dict[str, Any]) -> Any:
         metadata = {**data["metadata"], "namespace": "default"}
@@ -70,7 +72,7 @@ async def world() -> AsyncIterator[World]:
         controller = IngressController(api, engine, backends, lambda: ["198.18.0.1"], recorder, plane.clock)
         running = [asyncio.create_task(each.run()) for each in (controller, recorder)]
         try:
-            yield World(plane, engine)
+            yield World(plane, engine, controller)
         finally:
             for task in running:
                 task.cancel()
@@ -201,3 +203,26 @@ async def test_the_passwords_of_an_ingress_are_followed(world: World) -> None:
         await eventually(lambda text=text: world.engine.entries.get("passwords default/users") == text.decode(), 20)
     await api.ingresses.delete("web", namespace="default")
     await eventually(lambda: "passwords default/users" not in world.engine.entries, 20)
+
+
+async def test_acme_is_left_to_cert_manager_once_that_can_run(world: World) -> None:
+    api, issuers = world.plane.api, [set()]
+    world.controller.request_certificates = lambda requests: issuers.append({each.issuer for each in requests}) or {}
+    for issuer in ("letsencrypt", "cluster"):
+        metadata = {"name": issuer, "annotations": {"cert-manager.io/cluster-issuer": issuer}}
+        backend = {"service": {"name": "web", "port": {"number": 80}}}
+        spec = {"defaultBackend": backend, "tls": [{"hosts": [f"{issuer}.example"], "secretName": issuer}]}
+        await api.ingresses.create(codec.decode(api.ingresses.kind.message, {"metadata": metadata, "spec": spec}))
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    names = {"kind": "Certificate", "plural": "certificates"}
+    spec = {"group": "cert-manager.io", "scope": "Namespaced", "names": names, "versions": [version]}
+    definitions = api.resource("crd")
+    metadata = {"name": "certificates.cert-manager.io"}
+    await definitions.create(codec.decode(definitions.kind.message, {"metadata": metadata, "spec": spec}))
+    await eventually(lambda: issuers[-1] == {"letsencrypt", "cluster"}, 20)
+    kubernetes = service("kubernetes")
+    kubernetes.spec.ports[0].name = "https"
+    await api.services.apply(kubernetes, field_manager="test")
+    await eventually(lambda: issuers[-1] == {"cluster"}, 20)
+    await definitions.delete(metadata["name"])
+    await eventually(lambda: issuers[-1] == {"letsencrypt", "cluster"}, 20)
