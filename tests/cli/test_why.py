@@ -315,6 +315,14 @@ def test_a_pod_that_no_scheduler_has_processed() -> None:
     assert "node n1 not found" in texts(why("pod", obj, nodes=[node("n2")]))
 
 
+@pytest.mark.parametrize(("account", "is_off"), [("operator", True), ("operator", False), ("default", True)])
+def test_a_failing_pod_with_an_account_of_its_own_may_need_the_rest_api(account: str, is_off: bool) -> None:
+    obj = started("{terminated: {exitCode: 1}}")
+    obj.spec.service_account_name = account
+    advice = [each for finding in why("pod", obj, lacks_kube_api=is_off).findings for each in finding.advice]
+    assert any("steer addons enable kube-api" in each for each in advice) == (is_off and account == "operator")
+
+
 def test_claims_of_a_pod() -> None:
     text = "spec: {volumes: [{name: d, persistentVolumeClaim: {claimName: data}}]}\nstatus: {phase: Pending}"
     claim = made("pvc", "status: {phase: Pending}", "data")

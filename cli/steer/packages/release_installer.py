@@ -13,10 +13,12 @@ from steersman.client import Api
 from steersman.kinds import of as kind_of
 from steersman.manifests import files
 from steersman.manifests.files import ManifestError, ManifestReading
+from steersman.rules import kube_api
 
 from steer.args.resources import Target
 from steer.errors import CommandError, describe_error
 from steer.ops.applier import Applier, delete_if_unchanged
+from steer.ops.kube_api_state import is_kube_api_enabled
 from steer.output import printers
 from steer.output.results import print_note
 from steer.output.sanitizer import Sanitizer
@@ -114,10 +116,11 @@ class Installer:
         hook_targets = await self._new_hook_targets(objects, verb)
         done = await self._dry_run(release, applier, [*others, *hook_targets], UNCHANGED)
         results.update(zip(map(key_of, others), done, strict=False))
-        for account in release_objects.api_clients(objects.targets):
+        accounts = list(release_objects.api_clients(objects.targets))
+        for account in accounts if accounts and not await is_kube_api_enabled(self._api) else ():
             print_note(
-                f"warning: {release.chart} lets serviceaccount/{account} call the API, which is gRPC here: a program "
-                "that needs Kubernetes' REST API does not work"
+                f"warning: {release.chart} lets serviceaccount/{account} call the API, which is gRPC here; a program "
+                f"that needs Kubernetes' REST API works only after: {kube_api.REMEDY}"
             )
         for data in found.left_out:
             metadata = data.get("metadata")

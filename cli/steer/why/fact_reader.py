@@ -16,6 +16,7 @@ from steersman.rules.conditions import is_ready, is_terminating
 from steersman.rules.endpoints import takes_requests
 from steersman.rules.persistent_volumes import claims_in
 
+from steer.ops.kube_api_state import is_kube_api_enabled
 from steer.why.deleted_pod import diagnose_deleted_pod
 from steer.why.facts import Explanation, Facts, moment_of
 from steer.why.gateway import GROUP as GATEWAYS
@@ -76,6 +77,8 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
         # The conditions of the route name missing Services.
         there = {name: problem for name, problem in unavailable.items() if problem != _MISSING}
         facts = replace(facts, missing=missing_gateways, unavailable=there)
+    if kind.kind in ("Pod", "Job", *WORKLOADS):
+        facts = replace(facts, lacks_kube_api=await is_kube_api_enabled(api) is False)
     if not all(map(is_ready, facts.nodes)):
         volumes = await _or_nothing(api.persistentvolumes.list())
         bound = {each.spec.claim_ref.name: each for each in volumes if _is_bound_in(each, namespace)}

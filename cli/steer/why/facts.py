@@ -88,6 +88,7 @@ class Facts:
         unreadable: what could not be read, and why.
         blocked: the reason why any change of the object is rejected; empty: changes are possible.
         volumes: the volumes of the claims that it or its pods use, by name of the claim, while a node is not ready.
+        lacks_kube_api: the addon kube-api is known to be off.
     """
 
     obj: Any
@@ -109,6 +110,7 @@ class Facts:
     unreadable: Sequence[str] = ()
     blocked: str = ""
     volumes: Mapping[str, PersistentVolume] = field(default_factory=dict)
+    lacks_kube_api: bool = False
 
 
 def ago(moment: Any, now: datetime) -> str:

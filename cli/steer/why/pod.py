@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 
+from steersman.core.v1 import ContainerStatus
+from steersman.rules import kube_api
 from steersman.rules.conditions import condition
 from steersman.rules.persistent_volumes import SELECTED_NODE, claims_in
 
@@ -269,7 +272,15 @@ def _containers(facts: Facts) -> Iterator[Finding]:
         for status in statuses:
             found = _container(facts, kind, status)
             if found is not None:
-                yield found
+                yield replace(found, advice=(*found.advice, *_about_kube_api(facts, status)))
+
+
+def _about_kube_api(facts: Facts, status: ContainerStatus) -> tuple[str, ...]:
+    """Return the remedy for a program that has failed, if its own account suggests that it calls the API."""
+    has_failed = status.last_state.terminated.exit_code or status.state.terminated.exit_code
+    if not facts.lacks_kube_api or not has_failed or facts.obj.spec.service_account_name in ("", "default"):
+        return ()
+    return (f"if it calls Kubernetes' REST API: {kube_api.REMEDY}, then delete the pod",)
 
 
 def _container(facts: Facts, kind: str, status: Any) -> Finding | None:

@@ -8,6 +8,7 @@ import pytest
 from steersman.batch.v1 import Job
 from steersman.client import Api
 
+from host.addons import kube_api
 from tests.support.cli.charts import Chart, config_map
 from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
@@ -115,7 +116,7 @@ spec:
     assert "not ready after 0.2 s: deployment.apps/web; see steer why deployment.apps/web" in done.err
 
 
-async def test_a_program_that_calls_the_api_is_recognized_by_its_rights(steer: Steer, chart: Chart) -> None:
+async def test_a_program_that_calls_the_api_is_recognized_by_its_rights(api: Api, steer: Steer, chart: Chart) -> None:
     templates = """
 apiVersion: v1
 kind: ServiceAccount
@@ -130,6 +131,9 @@ subjects: [{kind: ServiceAccount, name: operator, namespace: default}]
     done = await steer("install", "operator", chart(templates))
     assert done.code == 0, done
     assert "lets serviceaccount/operator call the API, which is gRPC here" in done.err
+    assert "steer addons enable kube-api" in done.err
+    await kube_api.publish(api, is_enabled=True)
+    assert "warning" not in (await steer("upgrade", "operator", chart(templates))).err
 
 
 async def test_an_aggregated_api_is_left_out(api: Api, steer: Steer, chart: Chart) -> None:
