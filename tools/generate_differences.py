@@ -19,7 +19,7 @@ TITLES = {
     "version": "Kubernetes 1.37 against 1.34",
 }
 REQUIRED = {"area", "steersman", "reason", "why"}
-OPTIONAL = {"more", "findings", "requests", "kubectl"}
+OPTIONAL = {"more", "findings", "requests", "rest", "kubectl"}
 
 
 def page() -> str:

@@ -21,8 +21,8 @@ REAL, SIMULATED = "real", "simulated"
 HEAD = """\
 # Conformance
 
-**These are our own tests, and not a certification.** Kubernetes' conformance suite calls its REST API, so it cannot
-run here. The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**, with one line below for each test.
+**These are our own tests, and not a certification.** Kubernetes' conformance suite has not been run
+here. The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**, with one line below for each test.
 `./dev conformance` runs them and writes this page. A skipped test counts as "no".
 
 | containers | the test runs on | behaviours | hold |

@@ -7,6 +7,7 @@ import http.client
 import json
 import os
 import socket
+import ssl
 import subprocess
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
@@ -24,7 +25,8 @@ from steersman.pki import key_pem, new_key
 from tests.scheduler.control_plane import ControlPlane
 from tests.support.eventually import eventually_sync
 from tests.support.free_port import free_port
-from tests.support.kubernetes import START_S, KubernetesPlane, program
+from tests.support.kube_api import account_token
+from tests.support.kubernetes import START_S, KubernetesPlane, kubeconfig, program
 from tests.support.steer_command import Done
 
 Object = dict[str, Any]
@@ -58,6 +60,21 @@ class Cluster(Protocol):
         """Call `handle`, in another thread, with every new version of a pod."""
 
 
+def run_kubectl(kubeconfig, words, directory, environment, stdin):
+    own = {"KUBECONFIG": str(kubeconfig), "HOME": str(kubeconfig.parent), "PATH": os.environ["PATH"]}
+    # Collecting garbage is a third of kubectl's CPU time.
+    done = subprocess.run(
+        [program("kubectl"), *words],
+        cwd=directory,
+        env={**own, "GOGC": "off", **environment},
+        input=stdin,
+        capture_output=True,
+        text=True,
+        timeout=COMMAND_S,
+    )
+    return Done(done.returncode, done.stdout, done.stderr)
+
+
 class Kubernetes:
     """Real Kubernetes, and kubectl."""
 
@@ -69,19 +86,11 @@ class Kubernetes:
         self._connections: list[http.client.HTTPSConnection] = []
 
     def run(self, words, directory, environment, stdin):
-        folder = self._plane.folder
-        own = {"KUBECONFIG": str(self._plane.kubeconfig), "HOME": str(folder), "PATH": os.environ["PATH"]}
-        # Collecting garbage is a third of kubectl's CPU time.
-        done = subprocess.run(
-            [program("kubectl"), *words],
-            cwd=directory,
-            env={**own, "GOGC": "off", **environment},
-            input=stdin,
-            capture_output=True,
-            text=True,
-            timeout=COMMAND_S,
-        )
-        return Done(done.returncode, done.stdout, done.stderr)
+        return run_kubectl(self._plane.kubeconfig, words, directory, environment, stdin)
+
+    def connect(self):
+        """Return a connection of the administrator, and the headers of its requests."""
+        return self._plane.connect(), {}
 
     def list(self, kind, namespace):
         self._plane.check_running()
@@ -219,6 +228,33 @@ class Steersman:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(COMMAND_S)
 
 
+class ThroughAddon(Steersman):
+    """Our services with the addon kube-api, and kubectl with the token of an administrator."""
+
+    def __init__(self, plane: ControlPlane, loop: asyncio.AbstractEventLoop) -> None:
+        super().__init__(plane, loop)
+        self._address, identity = f"127.0.0.1:{free_port()}", plane.folder / "kube-api.pem"
+        plane.start(
+            *["addons.kube_api", f"--config={plane.identity('kube-api', 'system:kube-api')}"],
+            *[f"--bind-address={self._address}", f"--apiserver={plane.address}"],
+            *[f"--tls-cert-file={identity}", f"--tls-private-key-file={identity}"],
+        )
+        self._token = self._wait(account_token(self._api, "admin", "cluster-admin", namespace="kube-system"))
+        self._kubeconfig = plane.folder / "kubeconfig"
+        cluster = {"server": f"https://{self._address}", "certificate-authority": str(plane.folder / "ca.crt")}
+        self._kubeconfig.write_text(json.dumps(kubeconfig(cluster, {"token": self._token})))
+        eventually_sync(lambda: not self.run(["get", "--raw=/version"], plane.folder, {}, "").code, START_S)
+
+    def run(self, words, directory, environment, stdin):
+        return run_kubectl(self._kubeconfig, words, directory, environment, stdin)
+
+    def connect(self):
+        """Return a connection, and the headers of the administrator's requests."""
+        tls = ssl.create_default_context(cafile=self._plane.folder / "ca.crt")
+        connection = http.client.HTTPSConnection(self._address, context=tls, timeout=COMMAND_S)
+        return connection, {"Authorization": f"Bearer {self._token}"}
+
+
 @contextmanager
 def kubernetes(folder: Path) -> Iterator[Kubernetes]:
     """Run etcd, kube-apiserver, kube-controller-manager and kube-scheduler."""
@@ -237,7 +273,7 @@ def kubernetes(folder: Path) -> Iterator[Kubernetes]:
 
 
 @contextmanager
-def steersman(folder: Path) -> Iterator[Steersman]:
+def steersman(folder: Path, side: type[Steersman] = Steersman) -> Iterator[Steersman]:
     """Run store, apiserver, controllers and scheduler."""
     (folder / "sa.key").write_bytes(key_pem(new_key()))
     plane = ControlPlane(folder, "--metrics-url=", f"--service-account-signing-key-file={folder / 'sa.key'}")
@@ -261,7 +297,7 @@ def steersman(folder: Path) -> Iterator[Steersman]:
                 *[f"--bind-address=127.0.0.1:{free_port()}", "--metrics-address=", "--no-leader-elect"],
             )
         eventually_sync((folder / "steer.sock").exists, START_S)
-        with closing(Steersman(plane, loop)) as cluster:
+        with closing(side(plane, loop)) as cluster:
             yield cluster
 
 

@@ -49,9 +49,9 @@ def _entries() -> list[dict[str, Any]]:
 
 
 @cache
-def intended() -> list[Finding]:
-    """Return the patterns of the intended differences."""
-    patterns = [pattern for entry in _entries() for pattern in entry.get("findings", [])]
+def intended(key: str = "findings") -> list[Finding]:
+    """Return the patterns of the intended differences; with "rest", the further ones of the addon kube-api."""
+    patterns = [pattern for entry in _entries() for pattern in entry.get(key, [])]
     return [Finding(**{**pattern, "at": at}) for pattern in patterns for at in _listed(pattern.get("at", "*"))]
 
 
@@ -66,6 +66,10 @@ def intended_gaps() -> list[str]:
 
 def is_intended(finding: Finding) -> bool:
     return any(pattern.covers(finding) for pattern in intended())
+
+
+def is_intended_of_rest(finding: Finding) -> bool:
+    return is_intended(finding) or any(pattern.covers(finding) for pattern in intended("rest"))
 
 
 def compare_data(scenario: str, at: str, theirs: Any, ours: Any) -> Iterator[Finding]:

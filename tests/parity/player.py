@@ -9,15 +9,16 @@ from __future__ import annotations
 import os
 import re
 import time
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from steersman import kinds
 from steersman.kinds import Kind
 
-from tests.parity import findings, rest
+from tests.parity import findings, nodes, rest
 from tests.parity.clusters import Cluster, Object
 from tests.parity.findings import Finding
 from tests.parity.masks import Masks
@@ -26,6 +27,7 @@ from tests.support.steer_command import Done
 
 PATIENCE_S = float(os.environ.get("PARITY_PATIENCE_S", "30"))
 REST_MAX_S = 120
+SIDE_BY_SIDE = 12
 POLL_MIN_S, POLL_MAX_S = 0.1, 2.0
 EVENT = kinds.by_api("v1", "Event")
 # The kinds that controllers create or change for a kind. The last comparison reads all kinds.
@@ -50,18 +52,18 @@ class Result:
     """The outcome of a scenario.
 
     Attributes:
+        is_intended: tells the differences that are listed.
         findings: all differences, each with the first command after which it was seen.
         kinds: the kinds whose objects were compared.
     """
 
+    is_intended: Callable[[Finding], bool]
     findings: dict[Finding, str] = field(default_factory=dict)
     kinds: set[str] = field(default_factory=set)
 
     def unintended(self) -> list[str]:
         return [
-            f"{finding}\n    after {step}"
-            for finding, step in self.findings.items()
-            if not findings.is_intended(finding)
+            f"{finding}\n    after {step}" for finding, step in self.findings.items() if not self.is_intended(finding)
         ]
 
 
@@ -100,7 +102,14 @@ class _Side:
 class Player:
     """Plays one scenario."""
 
-    def __init__(self, scenario: Scenario, namespace: str, clusters: Iterable[Cluster], directory: Path) -> None:
+    def __init__(
+        self,
+        scenario: Scenario,
+        namespace: str,
+        clusters: Iterable[Cluster],
+        directory: Path,
+        is_intended=findings.is_intended,
+    ) -> None:
         self._scenario = scenario
         self._namespace = namespace
         applies = any(step.words[0] == "apply" for step in scenario.steps)
@@ -114,7 +123,7 @@ class Player:
             for each in clusters
         ]
         self._kinds = {EVENT}
-        self._result = Result()
+        self._result = Result(is_intended)
 
     def play(self) -> Result:
         """Return the differences.
@@ -166,7 +175,7 @@ class Player:
             if current != previous:
                 previous, before, found = current, found, self._compare(*current)
                 changed_at = changed_at if found == before else now
-            is_new = any(each not in self._result.findings and not findings.is_intended(each) for each in found)
+            is_new = any(each not in self._result.findings and not self._result.is_intended(each) for each in found)
             if not is_new or now - changed_at > PATIENCE_S:
                 break
         self._result.kinds.update(obj["kind"] for obj in current[0])
@@ -209,3 +218,22 @@ def _kinds_of(step: Step) -> Iterator[Kind]:
             kind = kinds.by_name(names.pop().lower())
             names += _DEPENDENTS.get(kind.kind, ())
             yield kind
+
+
+@contextmanager
+def playing(
+    scenarios: Iterable[Scenario], both: list[Cluster], directory: Path, is_intended=findings.is_intended
+) -> Iterator[dict[str, Future[Result]]]:
+    """Play scenarios side by side, with stand-ins for the nodes; yield their futures by name."""
+    with ExitStack() as stack:
+        for cluster in both:
+            stack.enter_context(nodes.running(cluster))
+        pool = ThreadPoolExecutor(SIDE_BY_SIDE)
+        stack.callback(pool.shutdown, cancel_futures=True)
+        futures = {}
+        for number, played in enumerate(sorted(scenarios, key=lambda each: not each.is_alone)):
+            namespace = f"parity{number:04}"
+            futures[played.name] = pool.submit(Player(played, namespace, both, directory / namespace, is_intended).play)
+            if played.is_alone:
+                wait(futures.values())
+        yield futures

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 
 import pytest
 from steersman import kinds
 
-from tests.parity import clusters, findings, nodes, random_scenarios, scenario
-from tests.parity.player import Player
+from tests.parity import clusters, findings, random_scenarios, scenario
+from tests.parity.player import playing
 
 SCENARIOS = [*random_scenarios.chosen(), *scenario.written()]
-SIDE_BY_SIDE = 12
 # A test may wait for all the scenarios before it.
 pytestmark = pytest.mark.timeout(1800)
 
@@ -20,24 +18,18 @@ pytestmark = pytest.mark.timeout(1800)
 @pytest.fixture(scope="module")
 def results(request, tmp_path_factory):
     """Start the selected scenarios; yield their futures by name."""
-    selected = [item.callspec.params["played"] for item in request.session.items if "played" in item.fixturenames]
+    selected = [
+        item.callspec.params["played"]
+        for item in request.session.items
+        if "played" in item.fixturenames and item.module is request.module
+    ]
     directory = tmp_path_factory.mktemp("scenarios")
     with ExitStack() as stack:
         both = [
             stack.enter_context(run(tmp_path_factory.mktemp(run.__name__)))
             for run in (clusters.kubernetes, clusters.steersman)
         ]
-        for cluster in both:
-            stack.enter_context(nodes.running(cluster))
-        pool = ThreadPoolExecutor(SIDE_BY_SIDE)
-        stack.callback(pool.shutdown, cancel_futures=True)
-        futures = {}
-        for number, played in enumerate(sorted(selected, key=lambda each: not each.is_alone)):
-            namespace = f"parity{number:04}"
-            futures[played.name] = pool.submit(Player(played, namespace, both, directory / namespace).play)
-            if played.is_alone:
-                wait(futures.values())
-        yield futures
+        yield stack.enter_context(playing(selected, both, directory))
 
 
 @pytest.fixture

@@ -1,0 +1,193 @@
+"""kubectl on a lab: from the user's machine with its streams, and from inside through the Service `kubernetes`."""
+
+import os
+import pty
+import random
+import socket
+import subprocess
+import sys
+import termios
+from contextlib import closing, contextmanager
+
+import pytest
+
+from addons.kube_api.personal.profile import Profile
+from tests.e2e.cluster import EXAMPLE, world
+from tests.support.eventually import eventually_sync
+from tests.support.kubernetes import program
+
+pytestmark = [pytest.mark.root, pytest.mark.e2e]
+
+PROTOCOLS = pytest.mark.parametrize("over_websocket", ["true", "false"], ids=["websocket", "spdy"])
+ECHO = "nc -ll -p 7000 -e cat & echo hello; exec cat"
+# The SDK of fe2eb58f reads KUBERNETES_SERVICE_PORT.
+RELEASED = """
+import asyncio, pathlib, sys
+from steersman import config, connect
+async def main():
+    authority, token = pathlib.Path(sys.argv[1]), sys.argv[2]
+    context = config.Context("pod", "10.96.0.1:443", config.APISERVER_NAME, authority, token=token)
+    async with connect(context) as api:
+        print((await api.pods.get("echo")).metadata.name)
+asyncio.run(main())
+"""
+
+
+class Kubectl:
+    def __init__(self, lab):
+        self.lab = lab
+        self.environment = {
+            "KUBECONFIG": str(lab.folder / "kubeconfig"),
+            "HOME": str(lab.folder),
+            "PATH": os.environ["PATH"],
+        }
+
+    def start(self, *words, over_websocket="true", **options):
+        choice = dict.fromkeys(("KUBECTL_REMOTE_COMMAND_WEBSOCKETS", "KUBECTL_PORT_FORWARD_WEBSOCKETS"), over_websocket)
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        return subprocess.Popen([program("kubectl"), *words], env={**self.environment, **choice}, **pipes, **options)
+
+    def __call__(self, *words, stdin=b"", code=0, **options):
+        with self.start(*words, **options) as process:
+            out, err = process.communicate(stdin, timeout=120)
+        assert process.returncode == code, err.decode()
+        return out if not code else err
+
+    @contextmanager
+    def running(self, *words, **options):
+        with self.start(*words, **options) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+
+@pytest.fixture(scope="module")
+def kubectl():
+    with world(nodes=1) as lab:
+        lab.up("--nodes", "1")
+        run = Kubectl(lab)
+        lab.steer("kubeconfig", "--file", run.environment["KUBECONFIG"])
+        [directory] = (lab.folder / "kube-api").iterdir()
+        profile = Profile.read(directory)
+        try:
+            run("apply", "-f", str(EXAMPLE))
+            run(
+                "run",
+                "echo",
+                "--image=steersman.local/busybox:1",
+                "--overrides",
+                '{"spec":{"terminationGracePeriodSeconds":1}}',
+                "--stdin",
+                "--attach=false",
+                "--leave-stdin-open",
+                "--",
+                "sh",
+                "-c",
+                ECHO,
+            )
+            run("rollout", "status", "deploy/web")
+            run("wait", "pod/echo", "--for=condition=Ready", "--timeout=100s")
+            yield run
+            assert profile.log.read_text() == ""
+        finally:
+            profile.settings()[0].unlink()
+            eventually_sync(lambda: not profile.is_served(), 60)
+
+
+def test_logs_are_read_and_followed(kubectl):
+    with kubectl.running("logs", "-f", "echo") as following:
+        assert following.stdout.readline() == b"hello\n"
+    assert kubectl("logs", "echo", "--limit-bytes=2") == b"he"
+    assert b"NotFound" in kubectl("logs", "none", code=1)
+
+
+@PROTOCOLS
+def test_exec_passes_data_and_the_exit_code(kubectl, over_websocket):
+    data = random.Random(1).randbytes(5_000_000)
+    assert kubectl("exec", "-i", "echo", "--", "cat", stdin=data, over_websocket=over_websocket) == data
+    assert kubectl(
+        "exec", "echo", "--", "sh", "-c", "echo no >&2; exit 7", code=7, over_websocket=over_websocket
+    ).startswith(b"no\n")
+    assert kubectl("exec", "-i", "echo", "--", "head", "-c3", stdin=data, over_websocket=over_websocket) == data[:3]
+
+
+@PROTOCOLS
+def test_a_terminal_has_its_size(kubectl, over_websocket):
+    near, far = pty.openpty()
+    termios.tcsetwinsize(far, (33, 77))
+    script = 'until [ "$(stty size 2>&1)" = "33 77" ]; do sleep 0.1; done'
+    environment = {**kubectl.environment, "KUBECTL_REMOTE_COMMAND_WEBSOCKETS": over_websocket}
+    try:
+        command = [program("kubectl"), "exec", "-it", "echo", "--", "sh", "-c", script]
+        assert subprocess.run(command, stdin=far, stdout=far, env=environment, timeout=60).returncode == 0
+    finally:
+        os.close(near)
+        os.close(far)
+
+
+@PROTOCOLS
+def test_attach_reaches_the_main_process(kubectl, over_websocket):
+    with kubectl.running("attach", "-qi", "echo", over_websocket=over_websocket, bufsize=0) as attached:
+        attached.stdin.write(b"ping\n")
+        assert attached.stdout.readline() == b"ping\n"
+
+
+@PROTOCOLS
+def test_a_port_is_forwarded_for_several_connections(kubectl, over_websocket):
+    with kubectl.running(
+        "port-forward", "--address=127.0.0.1", "pod/echo", ":7000", over_websocket=over_websocket
+    ) as forwarding:
+        port = int(forwarding.stdout.readline().split()[2].rpartition(b":")[2])
+        connections = [socket.create_connection(("127.0.0.1", port), 60) for _ in range(3)]
+        for index, connection in enumerate(connections):
+            with closing(connection), connection.makefile("rb") as answer:
+                connection.sendall(bytes([index]) * 50_000)
+                assert answer.read(50_000) == bytes([index]) * 50_000
+
+
+def test_requests_are_proxied_to_pods_and_services(kubectl):
+    pod = kubectl.lab.pods()[0]["metadata"]["name"]
+    assert pod.encode() in kubectl("get", f"--raw=/api/v1/namespaces/default/pods/{pod}/proxy/")
+    assert b"Hello from web-" in kubectl("get", "--raw=/api/v1/namespaces/default/services/web:80/proxy/?a=b")
+    assert b"has no port" in kubectl("get", "--raw=/api/v1/namespaces/default/services/web:81/proxy/", code=1)
+
+
+def test_usage_is_shown(kubectl):
+    eventually_sync(lambda: kubectl.start("top", "pod", "echo").communicate()[0].count(b"Mi"), 100)
+    assert b"n1" in kubectl("top", "nodes")
+
+
+def test_pods_reach_the_addon_while_it_is_on(kubectl):
+    lab = kubectl.lab
+    [node], authority = lab.lab.nodes, str(lab.lab.pki / "ca.crt")
+    lab.steer("addons", "enable", "kube-api", "--name", lab.name)
+    kubectl("create", "rolebinding", "view", "--clusterrole=view", "--serviceaccount=default:default")
+    said = kubectl(
+        "run",
+        "env",
+        "--image=steersman.local/busybox:1",
+        "--rm",
+        "-qi",
+        "--restart=Never",
+        "--",
+        "sh",
+        "-c",
+        "read a; env",
+        stdin=b"\n",
+    )
+    assert {b"KUBERNETES_SERVICE_PORT=443", b"KUBERNETES_SERVICE_PORT_GRPC=6443"} <= set(said.split())
+    token = kubectl("exec", "echo", "--", "cat", "/var/run/secrets/kubernetes.io/serviceaccount/token").decode()
+    inside = [str(program("kubectl")), "--server=https://10.96.0.1", "--tls-server-name=kubernetes.default.svc"]
+    inside += [
+        f"--certificate-authority={authority}",
+        f"--token={token}",
+        f"--cache-dir={lab.folder / 'cache'}",
+        "--kubeconfig=/dev/null",
+    ]
+    eventually_sync(lambda: lab.inside(node, *inside, "get", "pod/echo").code == 0, 60)
+    assert "Forbidden" in lab.inside(node, *inside, "get", "secrets").err
+    assert lab.inside(node, sys.executable, "-c", RELEASED, authority, token).out == "echo\n"
+
+    lab.steer("addons", "disable", "kube-api", "--name", lab.name)
+    assert [port["name"] for port in lab.json("service", "kubernetes")["spec"]["ports"]] == ["grpc"]
