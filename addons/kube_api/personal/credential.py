@@ -15,7 +15,8 @@ from pathlib import Path
 
 from addons.kube_api.personal.profile import Profile
 
-API_VERSION = "client.authentication.k8s.io/v1"
+# Some Python clients do not know v1.
+API_VERSION = "client.authentication.k8s.io/v1beta1"
 START_S = 60.0
 # Clients that run for long ask again after this, well before an idle server ends.
 VALID = timedelta(minutes=4)
