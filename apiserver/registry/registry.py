@@ -62,7 +62,7 @@ class Registry:
         self.select = reader.select
 
         steps = WriteSteps(kind, strategy, storage, reader, deps)
-        self.admit = steps.admit
+        self.admit, self.now = steps.admit, steps.now
         creator, updater, deleter = ObjectCreator(steps), ObjectUpdater(steps), ObjectDeleter(steps)
         self.create = creator.create
         self.update, self.update_status, self.modify = updater.update, updater.update_status, updater.modify

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from steersman.autoscaling.v1.scale_pb2 import Scale
+from steersman.certificates.v1 import CertificateSigningRequest
 from steersman.manifests import codec
 from steersman.meta.v1.requests_pb2 import IGNORE, STRICT, PatchRequest
 from steersman.rules.defaults.pod import pod as fill_in
@@ -23,6 +24,7 @@ from apiserver.registry.applier import UPDATE_KINDS, ApplyRequest
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import INTERNAL_UPDATE
 from apiserver.registry.write_steps import WriteResult
+from apiserver.rpc.certificates import with_decision
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.rpc.pods.subresources import PARTS, CopyPart, with_part
 from apiserver.rpc.scale import fields_of, scale_of, with_scale
@@ -90,6 +92,8 @@ class Patcher:
                 pause=partial(asyncio.sleep, 0),
             )
             old.metadata.resource_version = patched.metadata.resource_version
+            if request.subresource == "approval":
+                return with_decision(self._pipeline.authorizer, user, old, patched, self._registry.now())
             if part is not None:
                 fill_in(patched.spec)
                 return with_part(old, patched, part)
@@ -144,6 +148,7 @@ class Patcher:
         registry = self._registry
         supported = {"": True, "status": registry.kind.has_status, "scale": fields_of(registry) is not None}
         supported |= dict.fromkeys(self._parts, not request.manifest)
+        supported["approval"] = registry.kind.message is CertificateSigningRequest and not request.manifest
         if not supported.get(request.subresource):
             names = ", ".join(each for each, is_supported in supported.items() if is_supported and each)
             what = " that can be applied" if request.manifest else ""

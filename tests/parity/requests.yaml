@@ -11,6 +11,7 @@
 create, read, replace, delete:
 - {request: POST /api/v1/~/configmaps, object: "configmap {data: {a: b}}", code: 201, saves: A}
 - {request: POST /api/v1/~/configmaps, object: configmap, code: 409}
+- {request: "POST /api/v1/~/configmaps?dryRun=All", object: "configmap {name: other, metadata: {resourceVersion: $A}}", code: 201, only: [kind]}
 - {request: GET /api/v1/~/configmaps/web, code: 200}
 - {request: GET /api/v1/~/configmaps/web/, code: 200}
 - {request: GET /api/v1/~/configmaps/web, headers: {Accept: application/yaml}, code: 200, only: [kind, data]}
@@ -123,6 +124,9 @@ subresources and reviews:
 - {request: POST /apis/authorization.k8s.io/v1/subjectaccessreviews, code: 201, only: [kind, spec, status.allowed],
    body: {spec: {user: jo, extra: {scopes: [a, b]}, resourceAttributes: {verb: get, resource: pods}}}}
 - {request: POST /apis/authentication.k8s.io/v1/selfsubjectreviews, body: {}, headers: {Impersonate-User: jo, Impersonate-Extra-Scopes: a}, code: 201, only: [status]}
+- {request: POST /apis/certificates.k8s.io/v1/certificatesigningrequests, object: csr, code: 201, only: [kind]}
+- {request: PATCH /apis/certificates.k8s.io/v1/certificatesigningrequests/$NS/approval, type: application/merge-patch+json, code: 200,
+   body: {status: {conditions: [{type: Approved, status: "True"}]}, spec: {signerName: shop.example/other}}, only: [status, spec.signerName]}
 - {request: GET /apis/resource.k8s.io/v1/~/resourceclaims, code: 200}
 - {request: GET /apis/resource.k8s.io/v1/~/resourceclaims/web, code: 404}
 

@@ -150,7 +150,7 @@ def of_error(error: errors.ApiError, kind: str = "") -> Status:
             cause = _STALE if "resource version" in error.message else error.message
             return replace(status, message=f'Operation cannot be fulfilled on {resource} "{name}": {cause}')
         case "INVALID":
-            violations = "; ".join(map(str, error.violations))
+            violations = "; ".join(map(_in_words, error.violations))
             qualified = f"{kind}.{group}" if group else kind
             return replace(status, kind=kind, message=f'{qualified} "{name}" is invalid: {violations}')
     return status
@@ -170,6 +170,11 @@ def _causes(error: errors.ApiError) -> list[Cause]:
         case "INVALID":
             return [Cause(_type_of(each.description), each.description, each.field) for each in error.violations]
     return []
+
+
+def _in_words(violation: errors.FieldViolation) -> str:
+    is_unknown = violation.description.startswith("unknown field")
+    return f'strict decoding error: unknown field "{violation.field}"' if is_unknown else str(violation)
 
 
 def _type_of(violation: str) -> str:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any, cast
+
 import orjson
 from aiohttp import web
 from google.protobuf.message import Message
@@ -62,6 +64,9 @@ def _get_request(call: Call) -> requests.GetRequest:
 async def create(call: Call) -> web.StreamResponse:
     """Create an object, or ask for a review."""
     form, obj = call.representation(), _decode(call)
+    if call.dry_run:
+        # Kubernetes refuses a resource version only when it stores the object.
+        cast(Any, obj).metadata.ClearField("resource_version")
     request = _write_request(call, obj) if call.target.resource.is_stored else obj
     return call.respond(form, await call.rpc("Create", request), 201)
 

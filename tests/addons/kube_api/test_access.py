@@ -7,9 +7,11 @@ import pytest
 from steersman.client import connect
 from steersman.config import Context
 from steersman.core.v1 import ConfigMap
+from steersman.rbac.v1 import ClusterRole
 
 from addons.kube_api import callers
 from addons.kube_api.rest.router import BODY_BYTES_MAX
+from tests.parity.scenario import manifest
 from tests.support.eventually import eventually
 from tests.support.kube_api import account_token
 
@@ -105,3 +107,21 @@ async def test_plain_http_and_half_a_handshake_do_not_harm_other_clients(rest):
         await rest.session.get(f"http://127.0.0.1:{rest.port}/api")
     assert (await rest("GET", "/api"))[0] == 200
     silent.close()
+
+
+async def test_a_patch_approves_a_request_only_with_the_permission_for_its_signer(rest, api):
+    rule = {
+        "api_groups": ["certificates.k8s.io"],
+        "resources": ["certificatesigningrequests/approval"],
+        "verbs": ["patch"],
+    }
+    await api.clusterroles.create(ClusterRole(metadata={"name": "patcher"}, rules=[rule]))
+    patcher = rest.with_token(await account_token(api, "patcher", "patcher"))
+    path = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
+    assert (await rest("POST", path, manifest("csr {name: a}")))[0] == 201
+    approval = {"status": {"conditions": [{"type": "Approved", "status": "True"}]}}
+    patch = ("PATCH", f"{path}/a/approval", approval)
+    headers = {"Content-Type": "application/merge-patch+json"}
+    code, refused = await patcher(*patch, headers=headers)
+    assert code == 403 and "signer" in refused["message"]
+    assert (await rest(*patch, headers=headers))[1]["status"]["conditions"][0]["type"] == "Approved"
