@@ -15,6 +15,8 @@ from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
+from steersman.server.spdy_dictionary import DICTIONARY
+
 from nodeagent.cri.lossless_reader import open_connection
 
 VERSION = 3
@@ -26,28 +28,6 @@ ANSWER_BYTES_MAX = 16 * 1024
 DATA_BYTES_MAX = 32 * 1024
 # Time for sending buffered data when a connection is closed.
 CLOSE_S = 0.5
-
-# The preset dictionary for headers, from the SPDY/3 specification (1423 bytes, Adler-32 e3c6a7c2).
-_WORDS = (
-    "options head post put delete trace accept accept-charset accept-encoding accept-language accept-ranges age allow "
-    "authorization cache-control connection content-base content-encoding content-language content-length "
-    "content-location content-md5 content-range content-type date etag expect expires from host if-match "
-    "if-modified-since if-none-match if-range if-unmodified-since last-modified location max-forwards pragma "
-    "proxy-authenticate proxy-authorization range referer retry-after server te trailer transfer-encoding upgrade "
-    "user-agent vary via warning www-authenticate method get status"
-)
-_PHRASES = ("200 OK", "version", "HTTP/1.1", "url", "public", "set-cookie", "keep-alive", "origin")
-_TAIL = (
-    "100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505"
-    "203 Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized403 Forbidden"
-    "404 Not Found500 Internal Server Error501 Not Implemented503 Service Unavailable"
-    "Jan Feb Mar Apr May Jun Jul Aug Sept Oct Nov Dec 00:00:00 Mon, Tue, Wed, Thu, Fri, Sat, Sun, GMT"
-    "chunked,text/html,image/png,image/jpg,image/gif,application/xml,application/xhtml+xml,text/plain,text/javascript,"
-    "publicprivatemax-age=gzip,deflate,sdchcharset=utf-8charset=iso-8859-1,utf-,*,enq=0."
-)
-DICTIONARY = (
-    b"".join(struct.pack(">I", len(each)) + each.encode() for each in (*_WORDS.split(), *_PHRASES)) + _TAIL.encode()
-)
 
 
 @dataclass(frozen=True)

@@ -12,30 +12,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
+from steersman.server.spdy_dictionary import DICTIONARY
+
 STREAMS_MAX, HEADER_BYTES_MAX, CHUNK_BYTES, CHUNKS_QUEUED = 512, 16 * 1024, 32 * 1024, 4
 _CONTROL, _VERSION, _FIN = 0x8000_0000, 3, 1
 _SYN_STREAM, _SYN_REPLY, _RST_STREAM, _PING, _GOAWAY, _HEADERS = 1, 2, 3, 6, 7, 8
 _REFUSED_STREAM = 3
 _STREAM_ID = 0x7FFF_FFFF
-
-# The protocol fixes this dictionary for the compression of headers (section 2.6.10.1 of its specification).
-_WORDS = (
-    "options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,accept-ranges,age,allow,"
-    "authorization,cache-control,connection,content-base,content-encoding,content-language,content-length,"
-    "content-location,content-md5,content-range,content-type,date,etag,expect,expires,from,host,if-match,"
-    "if-modified-since,if-none-match,if-range,if-unmodified-since,last-modified,location,max-forwards,pragma,"
-    "proxy-authenticate,proxy-authorization,range,referer,retry-after,server,te,trailer,transfer-encoding,upgrade,"
-    "user-agent,vary,via,warning,www-authenticate,method,get,status,200 OK,version,HTTP/1.1,url,public,set-cookie,"
-    "keep-alive,origin"
-)
-DICTIONARY = b"".join(struct.pack("!I", len(word)) + word.encode() for word in _WORDS.split(",")) + (
-    b"100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505"
-    b"203 Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized"
-    b"403 Forbidden404 Not Found500 Internal Server Error501 Not Implemented503 Service Unavailable"
-    b"Jan Feb Mar Apr May Jun Jul Aug Sept Oct Nov Dec 00:00:00 Mon, Tue, Wed, Thu, Fri, Sat, Sun, GMT"
-    b"chunked,text/html,image/png,image/jpg,image/gif,application/xml,application/xhtml+xml,text/plain,"
-    b"text/javascript,publicprivatemax-age=gzip,deflate,sdchcharset=utf-8charset=iso-8859-1,utf-,*,enq=0."
-)
 
 
 class ByteStream(Protocol):
