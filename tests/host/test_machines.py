@@ -50,6 +50,14 @@ def answers_by_name(computer: Computer, address: str = "") -> bool:
     return "Hello from web-" in from_outside(computer, "web.example.com", address)
 
 
+def reaches_rest_api(computer: Computer, control: Computer) -> bool:
+    """Return whether a client with a pod's token gets an answer from the Service `kubernetes`."""
+    address = control.steer("get", "service", "kubernetes", "-o", "jsonpath={.spec.clusterIP}").strip()
+    credentials = ("--oauth2-bearer", control.steer("create", "token", "default").strip())
+    curl = ("curl", "--silent", "--max-time", "2", "--cacert", "/etc/steersman/pki/ca.crt", *credentials)
+    return "gitVersion" in computer.run(*curl, f"https://{address}/version").out
+
+
 def measured_nodes(computer: Computer) -> set[str]:
     """Return the nodes whose metrics the database of a control plane collects."""
     done = computer.run("curl", "--silent", "http://127.0.0.1:8428/api/v1/targets?state=active")
@@ -86,7 +94,8 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tm
         b.steer("create", "ingress", "web", "--rule", "web.example.com/*=web:80")
         eventually_sync(lambda: all(answers_by_name(each) for each in (a, b, c)), 60)
         eventually_sync(lambda: re.search(r"ingress +enabled", c.steer("addons", "list")), 30)
-        c.steer("addons", "enable", "dashboard", "metrics")
+        c.steer("addons", "enable", "dashboard", "metrics", "kube-api")
+        eventually_sync(lambda: reaches_rest_api(d, b), 30)
         eventually_sync(lambda: "<title>" in from_outside(a, "dashboard.steersman.internal"), 30)
         eventually_sync(lambda: measured_nodes(b) == {"a", "b", "c", "d"}, 60)
 
@@ -98,6 +107,7 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tm
         eventually_sync(lambda: ready_nodes(c) == {"b", "c", "d"}, 90)
         b.steer("wait", "deploy/web", "--for", "jsonpath={.status.readyReplicas}=4", "--timeout", "120s")
         eventually_sync(lambda: answers(d, service), 30)
+        eventually_sync(lambda: reaches_rest_api(d, b), 60)
         eventually_sync(lambda: run_at_switch(b, *outside, environment={}).code == 0, 60)
         # The ingress has a load balancer, which moves to another control plane.
         entry = b.steer("get", "ingress", "web", "-o", "jsonpath={.status.loadBalancer.ingress[*].ip}").strip()
