@@ -86,6 +86,12 @@ class Invariants:
         controls = self._cluster.controls
         return 2 * sum(self._failed_s(machine, since_s) == 0 for machine in controls) > len(controls)
 
+    def is_down_at(self, when_s: float) -> bool:
+        """Return whether no majority of the control planes worked at a moment."""
+        failed = {each for fault in self.faults if fault.start_s < when_s < fault.end_s for each in fault.machines}
+        controls = self._cluster.controls
+        return 2 * sum(machine not in failed for machine in controls) <= len(controls)
+
     def _may_end(self, pod: Pod) -> bool:
         """Return whether a pod may be deleted, stopped or wiped."""
         app, node = app_of(pod), self._nodes.get(pod.spec.node_name)

@@ -185,7 +185,7 @@ class Run:
                 await self._create(Deployment(metadata={"name": "new"}, spec=spec))
         ran = await self._until(lambda: invariants.serving("new"), at_s + NEW_DEPLOYMENT_S - self._simulation.now)
         has_node = any(invariants.is_healthy(node.machine) for node in self.cluster.nodes)
-        if invariants.has_majority(at_s) and has_node and not self._waits_for_dead_agent():
+        if invariants.has_majority(at_s) and has_node and not self._waits_for_lease():
             took_s = None if ran is None else self._simulation.now - at_s
             self._record("new Deployment", took_s, f"a new Deployment does not run within {NEW_DEPLOYMENT_S} s")
         if ran is None:
@@ -193,10 +193,15 @@ class Run:
             async with asyncio.timeout(RECOVERY_S):
                 await self._create(Deployment(metadata={"name": "new"}, spec=spec))
 
-    def _waits_for_dead_agent(self) -> bool:
-        """Return whether the new pod went to a node whose agent was killed. Such a node has the 40 s of its Lease."""
-        dead = {machine.name for fault in self._invariants.faults if fault.kind == KILL for machine in fault.machines}
-        return any(pod.spec.node_name in dead for pod in self._invariants.pods("new"))
+    def _waits_for_lease(self) -> bool:
+        """Return whether the new pod went to a node that failed without a heartbeat stream to fall silent.
+
+        Such a node has the 40 s of its Lease. Its agent was killed, or no apiserver could take its heartbeats.
+        """
+        invariants = self._invariants
+        unreported = [each for each in invariants.faults if each.kind == KILL or invariants.is_down_at(each.start_s)]
+        nodes = {machine.name for fault in unreported for machine in fault.machines}
+        return any(pod.spec.node_name in nodes for pod in invariants.pods("new"))
 
     def _record(self, name: str, took_s: float | None, violation: str) -> None:
         if took_s is None:
