@@ -11,6 +11,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 from contextlib import asynccontextmanager, closing, suppress
 from pathlib import Path
 
@@ -89,10 +90,16 @@ async def kubernetes():
         plane.start("--allow-privileged", "--enable-priority-and-fairness=false")
 
         def request(method: str, path: str, body: dict) -> None:
-            with closing(plane.connect()) as connection:
-                connection.request(method, path, json.dumps(body), {"content-type": "application/json"})
-                response = connection.getresponse()
-                assert response.status < 300, response.read()
+            # Admission refuses a pod until its caches have the classes that the pod names, also the built-in ones.
+            for _ in range(120):
+                with closing(plane.connect()) as connection:
+                    connection.request(method, path, json.dumps(body), {"content-type": "application/json"})
+                    response = connection.getresponse()
+                    text = response.read()
+                if response.status != 403:
+                    break
+                time.sleep(0.25)
+            assert response.status < 300, text
 
         async def create(obj: dict) -> None:
             kind = kinds.by_api(obj["apiVersion"], obj["kind"])
