@@ -110,7 +110,7 @@ def test_every_page_is_in_the_index():
 
 def test_the_readme_names_the_addons_that_exist():
     [row] = [line for line in pages()["README.md"].splitlines() if "`steer addons list`" in line]
-    assert set(re.findall(r"\[(\w+)\]\(", row)) == set(ADDONS)
+    assert set(re.findall(r"\[([\w-]+)\]\(", row)) == set(ADDONS)
 
 
 def test_kinds_that_are_listed_as_missing_are_not_served():

@@ -19,6 +19,7 @@ READERS = (
     "apiserver/admission",
     "apiserver/authz",
     "sdk/steersman/rules/quota.py",
+    "sdk/steersman/rules/tolerations.py",
 )
 # Messages of other objects inside of a pod, and volumes, of which pod_warnings knows the supported types.
 ELSEWHERE = ("ObjectMeta", "PersistentVolumeClaimTemplate", "VolumeSource")
