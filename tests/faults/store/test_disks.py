@@ -44,7 +44,7 @@ class Tmpfs:
         (self.path / "filler").unlink()
 
     def remove(self) -> None:
-        run("umount", self.path)
+        run("umount", "--lazy", self.path)
 
 
 class ThinDisk:
@@ -75,7 +75,9 @@ class ThinDisk:
     def repair(self) -> None:
         """Provide the missing space, and check the file system as after a crash."""
         self.unmount()
-        self._store.grow(100)
+        # A mount namespace that another test made meanwhile keeps the failed file system mounted, so use a copy.
+        failed, self._image = self._image, self.path.with_name("repaired")
+        run("cp", failed, self._image)
         with contextlib.suppress(CommandFailed):
             # Its exit code says whether there was anything to repair.
             run("e2fsck", "-p", "-f", self._image)
