@@ -15,20 +15,20 @@ import pytest
 
 from tests.e2e.cluster import EXAMPLE, World, world
 from tests.faults.cluster import checks, workload
+from tests.faults.cluster.keepers import Keepers
 
 SEEDS = int(os.environ.get("STORE_FAULT_SEEDS", "1"))
 FIRST = int(os.environ.get("STORE_FAULT_FIRST_SEED", "1"))
-ROUNDS = 5
 # One for each core of a small computer. With a single control plane, every power cut of it ends the whole store.
 MACHINES = ("control", "n1")
-LASTS_S = (1, 15, 30)
+LASTS_S = (15, 30)
 COMMAND_WITHIN_S, RECOVERED_WITHIN_S = 900, 600
 
 pytestmark = [
     pytest.mark.root,
     pytest.mark.e2e,
     pytest.mark.long,
-    pytest.mark.timeout(COMMAND_WITHIN_S * (ROUNDS + 2)),
+    pytest.mark.timeout(8 * COMMAND_WITHIN_S),
 ]
 
 
@@ -48,23 +48,39 @@ def inside(machine: str, *command: str) -> tuple[str, ...]:
     return ("ssh", machine, "--", *command)
 
 
-def draw(chance: random.Random) -> Fault:
-    """Draw one fault."""
-    machine = chance.choice(MACHINES)
-    service = chance.choice(["nodeagent", "netproxy"] if machine == "n1" else ["store", "apiserver", "controllers"])
+def draw(chance: random.Random) -> list[Fault]:
+    """Draw one fault of each kind. Power cuts come last, since they excuse restarts of pods."""
+
+    def victim() -> tuple[str, str]:
+        machine = chance.choice(MACHINES)
+        services = ["nodeagent", "netproxy"] if machine == "n1" else ["store", "apiserver", "controllers"]
+        return machine, f"steersman-{chance.choice(services)}"
+
+    def signal(machine: str, unit: str, name: str) -> tuple[str, ...]:
+        return inside(machine, "systemctl", "kill", "--kill-whom=main", f"--signal={name}", unit)
+
+    parted, slowed, starved, off = (chance.choice(MACHINES) for _ in range(4))
+    stopped, killed = victim(), victim()
     queue = ("dev", "eth0", "root")
-    return chance.choice(
-        [
-            Fault(("cut", machine), ("start", machine)),
-            Fault(("cut",), ("start",)),
-            Fault(("partition", machine), ("heal",)),
-            Fault(
-                inside(machine, "tc", "qdisc", "add", *queue, "netem", "delay", "100ms", "25ms", "loss", "5%"),
-                inside(machine, "tc", "qdisc", "delete", *queue),
-            ),
-            Fault(inside(machine, "systemctl", "kill", "--signal=KILL", f"steersman-{service}")),
-        ]
-    )
+    drop = chance.choice([("INPUT", "-p", "tcp", "--sport", "6443"), ("OUTPUT", "-p", "tcp", "--dport", "6443")])
+    busy = "for each in 1 2 3 4 5 6 7 8; do sha256sum /dev/zero & done; wait"
+    gentle = [
+        Fault(("partition", parted), ("heal",)),
+        *(Fault(("pause", machine), ("resume", machine)) for machine in MACHINES),
+        Fault(signal(*stopped, "STOP"), signal(*stopped, "CONT")),
+        Fault(signal(*killed, "KILL")),
+        Fault(inside("n1", "iptables", "-I", *drop, "-j", "DROP"), inside("n1", "iptables", "-D", *drop, "-j", "DROP")),
+        Fault(
+            inside(slowed, "tc", "qdisc", "add", *queue, "netem", "delay", "100ms", "25ms", "loss", "5%"),
+            inside(slowed, "tc", "qdisc", "delete", *queue),
+        ),
+        Fault(
+            inside(starved, "systemd-run", "--unit=busy", "--property=CPUWeight=1000", "sh", "-c", busy),
+            inside(starved, "systemctl", "stop", "busy"),
+        ),
+    ]
+    chance.shuffle(gentle)
+    return [*gentle, Fault(("cut", off), ("start", off)), Fault(("cut",), ("start",))]
 
 
 @pytest.fixture(scope="module")
@@ -86,9 +102,11 @@ def lab(cluster: World, command: str, *words: str) -> None:
 def test_virtual_machines_recover_from_random_faults(cluster: World, seed: int) -> None:
     print(f"seed {seed}", flush=True)
     chance = random.Random(seed)
+    keepers = Keepers(cluster, f"keep-{seed}", RECOVERED_WITHIN_S)
+    rebooted: set[str] = set()
     with workload.writes(cluster, f"seed-{seed}") as writer:
-        for _ in range(ROUNDS):
-            fault, lasts = draw(chance), chance.choice(LASTS_S)
+        for fault in draw(chance):
+            lasts = chance.choice(LASTS_S)
             print(f"  for {lasts} s {fault}", flush=True)
             lab(cluster, *fault.inject)
             workload.change_deployment(cluster, chance)
@@ -96,8 +114,12 @@ def test_virtual_machines_recover_from_random_faults(cluster: World, seed: int) 
             time.sleep(lasts)
             if fault.heal:
                 lab(cluster, *fault.heal)
+            if fault.inject[0] == "cut":
+                rebooted.update(fault.inject[1:] or MACHINES)
             checks.assert_holds(lambda: checks.nodes(cluster), RECOVERED_WITHIN_S)
+            checks.assert_holds(lambda: keepers.differences(rebooted=rebooted, filled=()), RECOVERED_WITHIN_S)
         replicas = chance.randint(1, 4)
         cluster.steer("scale", "deploy/web", "--replicas", str(replicas))
         checks.assert_holds(lambda: checks.pods(cluster, replicas), RECOVERED_WITHIN_S)
         workload.assert_nothing_is_lost(writer, RECOVERED_WITHIN_S)
+    keepers.delete()
