@@ -42,7 +42,7 @@ def split(text: str) -> tuple[str, str]:
 
 
 def merge(text: str, credentials: str) -> str:
-    """Return a configuration with credentials for those of its hosts that have none.
+    """Return a configuration with credentials added for each host that has none.
 
     Raises:
         RegistriesError: one of the two is invalid.

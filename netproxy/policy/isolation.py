@@ -89,7 +89,7 @@ class _PodGroup:
         self._as_destinations: dict[tuple[bytes, ...], list[Admission]] = {}
 
     def as_destination(self, wanted: Sequence[Any]) -> list[Admission]:
-        """Return the admissions of an egress rule. Names of ports are those of the peers, so pods may differ."""
+        """Return the admissions of an egress rule. Named ports are resolved on each peer, so pods may differ."""
         key = _content(wanted)
         if key not in self._as_destinations:
             by_ports: defaultdict[tuple[PortRange, ...] | None, list[AddressArgument]] = defaultdict(list)
