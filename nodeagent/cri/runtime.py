@@ -21,6 +21,7 @@ from nodeagent.errors import RuntimeFailedError
 from nodeagent.pod import resize
 from nodeagent.pod.config import cri_labels
 from nodeagent.pod.state import ContainerPhase, ContainerRecord, PodRuntime, SandboxRecord
+from nodeagent.uninterrupted import to_end
 from nodeagent.usage.rates import UsageReading
 
 T = TypeVar("T")
@@ -337,11 +338,13 @@ class RuntimeService:
 
     async def create_sandbox(self, config: cri.PodSandboxConfig, *, handler: str = "") -> str:
         """Create and start a sandbox; return its id."""
-        answer = await self._channel.call(
-            "RuntimeService/RunPodSandbox",
-            cri.RunPodSandboxRequest(config=config, runtime_handler=handler),
-            cri.RunPodSandboxResponse,
-            timeout_s=_SANDBOX_TIMEOUT_S,
+        answer = await to_end(
+            self._channel.call(
+                "RuntimeService/RunPodSandbox",
+                cri.RunPodSandboxRequest(config=config, runtime_handler=handler),
+                cri.RunPodSandboxResponse,
+                timeout_s=_SANDBOX_TIMEOUT_S,
+            )
         )
         return answer.pod_sandbox_id
 
@@ -369,20 +372,24 @@ class RuntimeService:
         self, sandbox_id: str, config: cri.ContainerConfig, sandbox_config: cri.PodSandboxConfig
     ) -> str:
         """Create a container; return its id."""
-        answer = await self._channel.call(
-            "RuntimeService/CreateContainer",
-            cri.CreateContainerRequest(pod_sandbox_id=sandbox_id, config=config, sandbox_config=sandbox_config),
-            cri.CreateContainerResponse,
+        answer = await to_end(
+            self._channel.call(
+                "RuntimeService/CreateContainer",
+                cri.CreateContainerRequest(pod_sandbox_id=sandbox_id, config=config, sandbox_config=sandbox_config),
+                cri.CreateContainerResponse,
+            )
         )
         return answer.container_id
 
     async def start_container(self, container_id: str) -> None:
         """Start a created container."""
         await self.last_output.hold(container_id)
-        await self._channel.call(
-            "RuntimeService/StartContainer",
-            cri.StartContainerRequest(container_id=container_id),
-            cri.StartContainerResponse,
+        await to_end(
+            self._channel.call(
+                "RuntimeService/StartContainer",
+                cri.StartContainerRequest(container_id=container_id),
+                cri.StartContainerResponse,
+            )
         )
 
     async def signal(self, container_id: str, number: int, *, wait_s: float) -> None:

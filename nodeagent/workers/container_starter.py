@@ -6,7 +6,6 @@ It records failures with the time of the next attempt, for the plan.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 
@@ -101,13 +100,12 @@ class ContainerStarter:
         self._on_change()
 
     async def abandon(self) -> None:
-        """Cancel running starts; the runtime may still complete them."""
+        """Cancel running starts; return when nothing more of the pod is being created."""
         task = self._task
         if task is None:
             return
         task.cancel()
-        with contextlib.suppress(asyncio.CancelledError):
-            await task
+        await asyncio.wait({task})
         self._task = None
         self.starting = set()
 

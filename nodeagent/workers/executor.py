@@ -34,6 +34,7 @@ from nodeagent.pod.config.volume_files import VolumeSources
 from nodeagent.pod.plan import StopContainer, grace_of
 from nodeagent.pod.resources import CgroupLimits
 from nodeagent.pod.state import PodRuntime, SandboxRecord
+from nodeagent.uninterrupted import in_thread
 from nodeagent.volumes.image_volumes import ImageVolumes
 from nodeagent.volumes.manager import VolumeManager
 from nodeagent.volumes.object_cache import ObjectCache
@@ -151,7 +152,7 @@ class Executor:
             raise PodConfigError("the ConfigMaps and Secrets of the pod could not be read yet")
         mounted = {**await self._persistent.mount(pod), **await self._mount_images(pod)}
         sources = self._volume_sources(pod, pod_ips)
-        return await asyncio.to_thread(self.volumes.prepare, pod, sources, self._clock.now(), mounted)
+        return await in_thread(self.volumes.prepare, pod, sources, self._clock.now(), mounted)
 
     async def _mount_images(self, pod: Pod) -> dict[str, Path]:
         """Pull and mount the images that the pod has as volumes; return their paths by the name of the volume."""
@@ -165,9 +166,7 @@ class Executor:
                 image = await self._image(pod, wanted.reference, wanted.pull_policy, sandbox)
             except ImageError as error:
                 raise VolumeError(volume.name, error.message) from error
-            found[volume.name] = await asyncio.to_thread(
-                self._image_volumes.mount, pod.metadata.uid, volume.name, image.id
-            )
+            found[volume.name] = await in_thread(self._image_volumes.mount, pod.metadata.uid, volume.name, image.id)
         return found
 
     async def refresh_volumes(self, pod: Pod, runtime: PodRuntime) -> None:
@@ -178,7 +177,7 @@ class Executor:
         """
         ips = runtime.sandbox.ips if runtime.sandbox is not None else ()
         sources = self._volume_sources(pod, ips)
-        await asyncio.to_thread(self.volumes.refresh, pod, sources, self._clock.now())
+        await in_thread(self.volumes.refresh, pod, sources, self._clock.now())
 
     async def create_sandbox(self, pod: Pod, attempt: int) -> None:
         """Create volumes, cgroup and sandbox.
@@ -200,8 +199,8 @@ class Executor:
         await self._prepare_volumes(pod, ())
         place = self._place(pod)
         limits = resources.pod_limits(pod)
-        await asyncio.to_thread(self.cgroups.create, place.cgroup_parent, limits)
-        await asyncio.to_thread(Path(place.log_directory).mkdir, 0o755, True, True)
+        await in_thread(self.cgroups.create, place.cgroup_parent, limits)
+        await in_thread(Path(place.log_directory).mkdir, 0o755, True, True)
         if attempt > 0:
             self._event(pod, "Normal", "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.")
         config = sandbox_config.build_sandbox_config(pod, attempt, place)
@@ -210,11 +209,11 @@ class Executor:
 
     async def _write_hosts(self, pod: Pod, sandbox: SandboxRecord) -> None:
         if pod.spec.host_network:
-            text = dns.node_hosts_file(pod, await asyncio.to_thread(_node_hosts))
+            text = dns.node_hosts_file(pod, await in_thread(_node_hosts))
         else:
             short, full = sandbox_config.host_names(pod, self._place(pod))
             text = dns.hosts_file(pod, short, full, sandbox.ips)
-        await asyncio.to_thread(self.volumes.write_hosts, pod.metadata.uid, text)
+        await in_thread(self.volumes.write_hosts, pod.metadata.uid, text)
 
     async def _image(
         self,
@@ -269,7 +268,7 @@ class Executor:
         pod_ips = tuple(self._config.node_ips) if pod.spec.host_network else sandbox.ips
         volumes = await self._prepare_volumes(pod, pod_ips)
         await self._write_hosts(pod, sandbox)
-        files = await asyncio.to_thread(env_files.read, container, volumes)
+        files = await in_thread(env_files.read, container, volumes)
         try:
             container_config.check_user(pod, container, image.uid, image.user)
             namespace = pod.metadata.namespace
@@ -284,12 +283,12 @@ class Executor:
         except PodConfigError as error:
             self._event(pod, "Warning", "Failed", f"Error: {error.message}", container)
             raise
-        mounts = await asyncio.to_thread(self.volumes.mounts_of, pod, container, attempt, volumes, environment)
+        mounts = await in_thread(self.volumes.mounts_of, pod, container, attempt, volumes, environment)
         given = await self._devices.devices_of(pod, container)
         environment = {**given.environment, **environment}
         devices = [*self.volumes.devices_of(pod, container, volumes), *given.devices]
-        await asyncio.to_thread((Path(place.log_directory) / container.name).mkdir, 0o755, True, True)
-        await asyncio.to_thread(self._archive.record_labels, pod)
+        await in_thread((Path(place.log_directory) / container.name).mkdir, 0o755, True, True)
+        await in_thread(self._archive.record_labels, pod)
         where = container_config.ContainerInputs(
             attempt,
             image.id,
@@ -388,12 +387,12 @@ class Executor:
                 return
             parent = self.cgroups.parent_of(pod.metadata.uid, resources.qos_class(pod))
             for each in (parent, f"{parent}/{container_id}"):
-                await asyncio.to_thread(self.cgroups.lift_cpu_limit, each)
+                await in_thread(self.cgroups.lift_cpu_limit, each)
             try:
                 await ending
             finally:
                 # Other containers of the pod run on.
-                await asyncio.to_thread(self.cgroups.create, parent, resources.pod_limits(pod))
+                await in_thread(self.cgroups.create, parent, resources.pod_limits(pod))
         finally:
             ending.cancel()
 
@@ -406,14 +405,14 @@ class Executor:
         parent = self.cgroups.parent_of(pod.metadata.uid, resources.qos_class(pod))
         limits = resources.pod_limits(pod)
         # The kernel refuses a container's limit above its pod's, and a pod's below what the containers still use.
-        await asyncio.to_thread(self.cgroups.create, parent, CgroupLimits(limits.cpu_shares))
+        await in_thread(self.cgroups.create, parent, CgroupLimits(limits.cpu_shares))
         try:
             allotted = container_config.allotted(
                 pod, container, self._node.memory_bytes, has_cgroup_v2=self.cgroups.unified
             )
             await self._runtime.update_resources(container_id, allotted)
         finally:
-            await asyncio.to_thread(self.cgroups.create, parent, limits)
+            await in_thread(self.cgroups.create, parent, limits)
 
     async def remove_container(self, identity: PodIdentity, runtime: PodRuntime, container_id: str) -> None:
         """Remove a dead container and its termination message; its logs move to the archive.
@@ -434,7 +433,7 @@ class Executor:
             message.unlink(missing_ok=True)
 
         try:
-            await asyncio.to_thread(tidy)
+            await in_thread(tidy)
         except OSError as error:
             log.warning("cannot archive logs of removed container", path=str(newest), error=str(error))
 
@@ -468,12 +467,12 @@ class Executor:
             VolumeError: a volume or directory is still in use.
         """
         for qos in (resources.GUARANTEED, resources.BURSTABLE, resources.BEST_EFFORT):
-            await asyncio.to_thread(self.cgroups.remove, self.cgroups.parent_of(identity.uid, qos))
+            await in_thread(self.cgroups.remove, self.cgroups.parent_of(identity.uid, qos))
         await self.release_volumes(identity)
-        await asyncio.to_thread(self._image_volumes.unmount, identity.uid)
-        await asyncio.to_thread(self._archive.keep_pod, identity.uid)
+        await in_thread(self._image_volumes.unmount, identity.uid)
+        await in_thread(self._archive.keep_pod, identity.uid)
         # Remove the directory last, because housekeeping finds leftovers by it.
-        await asyncio.to_thread(self.volumes.remove, identity.uid)
+        await in_thread(self.volumes.remove, identity.uid)
         self.release(identity.uid)
 
 

@@ -59,6 +59,10 @@ class Machine:
     def ctr(self, *arguments: str | Path) -> str:
         return self.run("ctr", "--address", self.socket, "--namespace", "k8s.io", *arguments)
 
+    def pod_processes(self) -> list[int]:
+        """Return containerd's shims and their descendants."""
+        return _children_of_shims(self.base)
+
     def start_containerd(self) -> subprocess.Popen[bytes]:
         process = self.start("containerd", "--config", self.base / "containerd.toml", log="containerd.log")
 
