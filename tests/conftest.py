@@ -38,3 +38,11 @@ def pytest_sessionstart(session):
 def pytest_runtest_setup():
     # A program that an earlier test ran in this process may have configured logging, and so dropped warnings.
     structlog.configure(**LOGGING)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items):
+    # grpcio's threads may outlive a test, and stay in the network namespace in which they began. From a test node's,
+    # they reach no server of a later test. So files with such a node run last; xdist needs --no-loadscope-reorder.
+    with_node = {item.path for item in items if "node" in item.fixturenames and item.get_closest_marker("root")}
+    items.sort(key=lambda item: item.path in with_node)
