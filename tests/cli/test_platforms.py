@@ -13,7 +13,7 @@ from steer.args.command_words import split_command
 from steer.interrupts import INTERRUPTED
 
 from tests.support import simulated_platform
-from tests.support.cli.cluster import Cluster, _interruptible
+from tests.support.cli.cluster import INTERRUPTIBLE, Cluster
 from tests.support.cli.containers import containers as containers
 from tests.support.cli.containers import shop as shop
 
@@ -58,12 +58,11 @@ class Client:
 
     def start(self, *words: str, stdin: int = subprocess.PIPE) -> subprocess.Popen[bytes]:
         return subprocess.Popen(
-            simulated_platform.command(self.system, *words),
+            [*INTERRUPTIBLE, *simulated_platform.command(self.system, *words)],
             env=self._environment,
             stdin=stdin,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            preexec_fn=_interruptible,
         )
 
     def python(self, *words: str, stdin: str = "") -> str:

@@ -6,7 +6,6 @@ import asyncio
 import itertools
 import json
 import os
-import signal
 import subprocess
 import sys
 import threading
@@ -31,9 +30,8 @@ T = TypeVar("T")
 _numbers = itertools.count(1)
 
 
-def _interruptible() -> None:
-    """Restore SIGINT, which shells ignore for background jobs and their children."""
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
+# Restores SIGINT, which shells ignore for background jobs. A preexec_fn would fork beside grpcio's threads.
+INTERRUPTIBLE = ("env", "--default-signal=INT")
 
 
 class Cluster:
@@ -144,12 +142,11 @@ class Cluster:
         """Start `steer` as a process."""
         environment = {**os.environ, "STEERCONFIG": str(self.config), **options.pop("env", {})}
         return subprocess.Popen(
-            [sys.executable, "-m", "steer.main", *words],
+            [*INTERRUPTIBLE, sys.executable, "-m", "steer.main", *words],
             env=environment,
             stdin=options.pop("stdin", subprocess.DEVNULL),
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
-            preexec_fn=_interruptible,
             **options,
         )
