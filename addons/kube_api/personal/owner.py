@@ -48,7 +48,8 @@ def is_of_same_user(connection: socket.socket) -> bool:
     ends = (connection.getpeername(), connection.getsockname())
     wanted = [f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{port:04X}" for host, port in ends]
     # A client with an IPv6 socket, as in Java, is in the second table, with the IPv4 address at the end of its own.
-    for table in filter(Path.exists, (Path("/proc/net/tcp"), Path("/proc/net/tcp6"))):
+    # A reader can miss a row while other sockets are closed, so it looks again.
+    for table in filter(Path.exists, (Path("/proc/net/tcp"), Path("/proc/net/tcp6")) * 3):
         with table.open() as lines:
             for columns in map(str.split, lines):
                 # A socket that was closed already has no inode, and is shown as root's.
