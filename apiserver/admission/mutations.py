@@ -18,6 +18,7 @@ from apiserver import errors
 from apiserver.admission.plugin import CONNECT, DELETE, STATUS, WRITES, AdmissionPlugin, WriteAttributes
 from apiserver.registry import system_fields
 from apiserver.registry.registry import Registry
+from apiserver.registry.status_field import copy_status
 from apiserver.registry.system_fields import copy_of
 from apiserver.watchcache.cache import WatchCache
 
@@ -116,9 +117,7 @@ class Mutations(AdmissionPlugin):
             system_fields.restore_all_but_status(obj, before)
             strategy.prepare_status_update(obj, write.old)
         elif write.kind.has_status:
-            obj.ClearField("status")
-            if before.HasField("status"):
-                obj.status.CopyFrom(before.status)
+            copy_status(obj, before)
         outcome = quantities.canonicalize(obj)
         if outcome.violations:
             why = "; ".join(map(str, outcome.violations))

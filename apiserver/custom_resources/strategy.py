@@ -18,6 +18,7 @@ from steersman.rules.custom_resources.schema import has_expressions
 from typing_extensions import override
 
 from apiserver import errors
+from apiserver.registry.status_field import clear_status
 from apiserver.registry.strategy import ScaleFields, StorageConversion, Strategy
 
 if TYPE_CHECKING:
@@ -105,7 +106,7 @@ class CustomStrategy(Strategy):
     def prepare_create(self, obj: Any) -> None:
         obj.metadata.generation = 1
         if self.kind.has_status:
-            obj.ClearField("status")
+            clear_status(obj)
 
     @override
     def validate_create(self, obj: Any) -> list[FieldViolation]:
@@ -144,8 +145,9 @@ class CustomStrategy(Strategy):
         contents = [self.kind.message(), self.kind.message()]
         for content, obj in zip(contents, (new, old), strict=True):
             content.CopyFrom(obj)
-            for name in ("metadata", "status") if self.kind.has_status else ("metadata",):
-                content.ClearField(name)
+            content.ClearField("metadata")
+            if self.kind.has_status:
+                clear_status(content)
         # Different messages can be the same document: by the order of keys in JSON, or by notes that releases lacked.
         return (
             contents[0] != contents[1]

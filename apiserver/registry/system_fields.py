@@ -8,6 +8,8 @@ from typing import Any
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
+from apiserver.registry.status_field import copy_status, status_of
+
 
 def copy_of(message: Any) -> Any:
     """Return a copy of a message."""
@@ -37,8 +39,8 @@ def restore_all_but_status(new: Any, old: Any, kept_maps: Iterable[str] = ()) ->
     """Restore everything except the status and the named maps of the metadata, for an update of the status."""
     sent = copy_of(new)
     new.CopyFrom(old)
-    if sent.status != old.status:
-        new.status.CopyFrom(sent.status)
+    if status_of(sent) != status_of(old):
+        copy_status(new, sent)
     if sent.metadata != old.metadata:
         copy_maps(new.metadata, sent.metadata, kept_maps)
 
@@ -58,6 +60,4 @@ def restore_on_update(new: Any, old: Any, *, has_status: bool) -> None:
     metadata.ClearField("resource_version")
     metadata.ClearField("self_link")
     if has_status:
-        new.ClearField("status")
-        if old.HasField("status"):
-            new.status.CopyFrom(old.status)
+        copy_status(new, old)

@@ -17,6 +17,7 @@ from apiserver.apply import managers
 from apiserver.authn.user import User
 from apiserver.registry import finalization, system_fields
 from apiserver.registry.field_tracker import Recorder, settle_entries
+from apiserver.registry.status_field import copy_status
 from apiserver.registry.system_fields import copy_of
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, added_violations, commit
 from apiserver.storage.interface import CreateKey, KeyChanged, KeyExists, Stored
@@ -85,7 +86,7 @@ class ObjectUpdater:
         was_read = obj.metadata.resource_version and obj.metadata.HasField("creation_timestamp")
 
         async def change(new: Any) -> Any:
-            new.status.CopyFrom(obj.status)
+            copy_status(new, obj)
             if was_read:
                 system_fields.copy_maps(new.metadata, obj.metadata, self._steps.strategy.status_metadata)
             return new

@@ -145,6 +145,18 @@ custom resources:
 - {request: DELETE /apis/$NS.example/v1/~/sites/web, code: 200}
 - {request: GET /apis/apiextensions.k8s.io/v1/customresourcedefinitions/sites.$NS.example, code: 200, only: [status]}
 
+custom resources without a schema:
+- request: POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions
+  object: |-
+    crd {spec: {versions: [{name: v1, served: true, storage: true, subresources: {status: {}},
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}
+  code: 201
+  only: [kind]
+- {request: GET /apis/$NS.example/v1/~/sites, until: 200, only: [kind]}
+- {request: POST /apis/$NS.example/v1/~/sites, object: "site {spec: {a: 1}, status: {b: 1}}", code: 201}
+- {request: PATCH /apis/$NS.example/v1/~/sites/web/status, type: application/merge-patch+json, body: {spec: {a: 2}, status: {b: 2}}, code: 200}
+- {request: PATCH /apis/$NS.example/v1/~/sites/web, type: application/merge-patch+json, body: {spec: {a: 3}, status: {b: 3}}, code: 200}
+
 discovery:
 - {request: GET /api, code: 200, only: [kind, versions]}
 - {request: GET /apis/apps, code: 200}

@@ -127,3 +127,34 @@ async def test_stored_values_are_named_like_those_of_other_kinds(served: Served,
     tabs = await create(api, definition())
     await tabs.create(custom(tabs, "a"))
     assert await served.storage.get(f"{KEY_ROOT}crontabs.stable.example.com/default/a") is not None
+
+
+OPEN = {"x-kubernetes-preserve-unknown-fields": True}
+
+
+@pytest.mark.parametrize(
+    ("schema", "is_kept"),
+    [
+        pytest.param(OPEN, True, id="among the preserved fields"),
+        pytest.param({"properties": {"spec": SPEC, "status": {"type": "object", **OPEN}}}, True, id="any object"),
+        pytest.param(
+            {"properties": {"spec": SPEC, "status": {"type": "object", "additionalProperties": {"type": "string"}}}},
+            True,
+            id="a map",
+        ),
+        pytest.param({"properties": {"spec": SPEC}}, False, id="missing"),
+    ],
+)
+async def test_a_status_of_any_form_is_written_apart(api: Api, schema: dict, is_kept: bool) -> None:
+    tabs = await create(api, definition(version(schema={"openAPIV3Schema": {"type": "object", **schema}})))
+
+    def written(replicas: int, phase: str) -> Any:
+        return custom(tabs, "a", spec={"replicas": replicas}, **({"status": {"phase": phase}} if is_kept else {}))
+
+    def seen(obj: Any) -> tuple:
+        data = codec.encode(obj)
+        return data["spec"]["replicas"], data.get("status", {}).get("phase"), obj.metadata.generation
+
+    assert seen(await tabs.create(written(1, "sent"))) == (1, None, 1)
+    assert seen(await tabs.update_status(written(2, "new"))) == (1, "new" if is_kept else None, 1)
+    assert seen(await tabs.update(written(3, "ignored"))) == (3, "new" if is_kept else None, 2)
