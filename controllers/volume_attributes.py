@@ -73,6 +73,8 @@ class VolumeAttributesController:
         volume = self._volumes.get(Key("", claim.spec.volume_name))
         if not wanted or wanted == claim.status.current_volume_attributes_class_name or volume is None:
             return
+        if self._drivers.has_sidecars(volume.spec.persistent_volume_source.csi.driver):
+            return
         status = PersistentVolumeClaimStatus()
         status.CopyFrom(claim.status)
         try:

@@ -180,7 +180,7 @@ class Agent:
         )
         self._lease = LeaseRenewer(api, config, clock, self.metrics)
         self._heartbeats = HeartbeatStream(api, config.node_name, clock, interval_s=config.heartbeat_interval_s)
-        self.drivers = CSIDrivers()
+        self.drivers = CSIDrivers(self.folders)
         self._plugins = PluginWatcher(self.folders.plugin_registrations, {"CSIPlugin": self.drivers}, clock)
         self._csi_node = CSINodePublisher(api, lambda: self.node.node, self.drivers, clock)
         self._round_trips = RoundTrips(api, config.node_name, config.port, clock)

@@ -7,6 +7,8 @@ from pathlib import Path
 
 from nodeagent.pod.config.container_config import log_path
 
+_KUBELET = Path("/var/lib/kubelet")
+
 
 @dataclass(frozen=True)
 class NodePaths:
@@ -58,6 +60,21 @@ class NodePaths:
     def seccomp_profiles(self) -> Path:
         """Directory of the profiles that pods name in `localhostProfile`."""
         return self.root / "seccomp"
+
+    @property
+    def of_plugins(self) -> tuple[Path, ...]:
+        """The directories that plugins share with the agent."""
+        return self.pods, self.staged_volumes.parent, self.plugin_registrations, self.device_plugins
+
+    def from_kubelet(self, path: Path) -> Path:
+        """Return the agent's path for one at which stock manifests of plugins expect the kubelet; others unchanged."""
+        if ".." in path.parts or not path.is_relative_to(_KUBELET):
+            return path
+        own = self.root / path.relative_to(_KUBELET)
+        staged = self.root / "plugins" / "kubernetes.io" / "csi"
+        if own.is_relative_to(staged):
+            return self.staged_volumes / own.relative_to(staged)
+        return own if own == self.root or any(map(own.is_relative_to, self.of_plugins)) else path
 
     def pod(self, uid: str) -> Path:
         """Directory of one pod, without its logs."""

@@ -17,7 +17,7 @@ from steersman.controller.manager import Concerned, Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.node_channels import NodeChannel
-from steersman.rules.csi_volumes import volume_capability
+from steersman.rules.csi_volumes import volume_capability, with_sidecars
 from steersman.storage.v1.csi_node_pb2 import CSINode
 
 from controllers.csi.driver_node import DriverNode, driver_node, is_reachable, pick
@@ -31,7 +31,7 @@ CALLS_MAX = 8
 SLOT_TIMEOUT_S = 5.0
 WORKERS = 4 * CALLS_MAX
 DRIVER_KEY = "csi-driver"
-_BY_DRIVER = "driver"
+_BY_DRIVER, _WITH_SIDECARS = "driver", "driver with sidecars"
 
 
 def _drivers_of(csi_node: Any) -> list[str]:
@@ -64,6 +64,7 @@ class CSIClient:
         self._csi_nodes = manager.informer(CSINode)
         self._node_channel = node_channel
         self._csi_nodes.add_index(_BY_DRIVER, _drivers_of)
+        self._csi_nodes.add_index(_WITH_SIDECARS, with_sidecars)
         self._capabilities: dict[tuple[str, str], tuple[str, frozenset[int]]] = {}
         self._slots: dict[tuple[str, str], asyncio.Semaphore] = {}
 
@@ -81,8 +82,14 @@ class CSIClient:
 
         return {CSINode: registered, Node: ready}
 
+    def has_sidecars(self, driver: str) -> bool:
+        """Return whether a driver runs with Kubernetes' sidecars, which must be the only callers."""
+        return bool(self._csi_nodes.shared.by_index(_WITH_SIDECARS, driver))
+
     def nodes(self, driver: str) -> list[DriverNode]:
-        """Return the nodes that run a driver, ready or not."""
+        """Return the nodes that run a driver, ready or not; none for a driver with sidecars."""
+        if self.has_sidecars(driver):
+            return []
         found = []
         for csi_node in self._csi_nodes.shared.by_index(_BY_DRIVER, driver):
             node = self._nodes.shared.get(key_of(csi_node))
@@ -91,7 +98,9 @@ class CSIClient:
         return [node for node in found if node is not None]
 
     def node(self, driver: str, name: str) -> DriverNode | None:
-        """Return a node that runs a driver; None if it does not exist or does not run it."""
+        """Return a node that runs a driver; None if it does not exist, or is not one of `nodes`."""
+        if self.has_sidecars(driver):
+            return None
         node, csi_node = self._nodes.shared.get(Key("", name)), self._csi_nodes.shared.get(Key("", name))
         return driver_node(node, csi_node, driver) if node is not None and csi_node is not None else None
 

@@ -72,6 +72,8 @@ class VolumeAttacher:
         if attachment is None:
             return
         driver = attachment.spec.attacher
+        if self._drivers.has_sidecars(driver):
+            return
         is_ours = finalizers.has(attachment, finalizer(driver))
         is_deleted = is_terminating(attachment)
         if (is_deleted and not is_ours) or (attachment.status.attached and not is_deleted):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -15,6 +15,7 @@ from steersman.rules.validation import names
 from steersman.rules.validation.storage.storage_group import csi_node
 from steersman.storage.v1.csi_node_pb2 import CSINode, CSINodeDriver
 
+from nodeagent.paths import NodePaths
 from nodeagent.plugins.channel import PluginChannel, PluginError
 
 R = TypeVar("R", bound=Message)
@@ -32,6 +33,7 @@ class CSIDriver:
         entry: what the CSINode says about it.
         topology: the labels of this node by which the driver's volumes are accessible.
         capabilities: the optional calls of its Node service.
+        has_sidecars: it runs from stock manifests, whose sidecars call its Controller service.
     """
 
     name: str
@@ -39,6 +41,7 @@ class CSIDriver:
     entry: CSINodeDriver
     topology: Mapping[str, str]
     capabilities: frozenset[int]
+    has_sidecars: bool = False
 
     async def call(self, method: str, request: Message, response: type[R], *, timeout_s: float) -> R:
         """Call a method such as "Node/NodeStageVolume". Raises `PluginError`."""
@@ -53,7 +56,8 @@ class CSIDrivers:
         deregistered: names of the drivers that have left.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, paths: NodePaths) -> None:
+        self._paths = paths
         self._drivers: dict[str, CSIDriver] = {}
         self.changed: Callable[[], None] = lambda: None
         self.deregistered: set[str] = set()
@@ -72,9 +76,10 @@ class CSIDrivers:
             raise _unusable(f"versions {versions} of CSI are not supported, only 1.x")
         if not endpoint.is_absolute():
             raise _unusable(f"endpoint {str(endpoint)!r} is not an absolute path")
-        channel = PluginChannel(endpoint)
+        own = self._paths.from_kubelet(endpoint)
+        channel = PluginChannel(own)
         try:
-            driver = await _introduce(name, channel)
+            driver = replace(await _introduce(name, channel), has_sidecars=own != endpoint)
         except BaseException:
             await channel.close()
             raise

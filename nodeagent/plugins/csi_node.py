@@ -11,6 +11,7 @@ from steersman.clock import Clock
 from steersman.core.v1.node_pb2 import Node
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound
 from steersman.retry import Backoff
+from steersman.rules.csi_volumes import WITH_SIDECARS, with_sidecars
 from steersman.storage.v1.csi_node_pb2 import CSINode, CSINodeDriver
 
 from nodeagent.plugins.csi_drivers import CSIDriver, CSIDrivers
@@ -45,6 +46,10 @@ def desired(current: CSINode, drivers: Sequence[CSIDriver], kept: Collection[str
             made.spec.drivers.append(wanted[entry.name])
     present = {entry.name for entry in current.spec.drivers}
     made.spec.drivers.extend(entry for name, entry in wanted.items() if name not in present)
+    marked = (with_sidecars(current) - wanted.keys()) | {driver.name for driver in drivers if driver.has_sidecars}
+    made.metadata.annotations.pop(WITH_SIDECARS, None)
+    if names := [entry.name for entry in made.spec.drivers if entry.name in marked]:
+        made.metadata.annotations[WITH_SIDECARS] = ",".join(names)
     return made
 
 

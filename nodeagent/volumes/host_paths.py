@@ -8,16 +8,21 @@ from pathlib import Path
 from steersman.core.v1.volume_pb2 import HostPathVolumeSource
 
 from nodeagent.errors import VolumeError
+from nodeagent.paths import NodePaths
 
 
-def prepare(name: str, source: HostPathVolumeSource) -> Path:
+def prepare(name: str, source: HostPathVolumeSource, paths: NodePaths) -> Path:
     """Return the path of a volume, and create it if its type says so.
 
     Raises:
         VolumeError: it is missing, or of another type.
         OSError: it cannot be created.
     """
-    path = Path(source.path)
+    path = paths.from_kubelet(Path(source.path))
+    if path != Path(source.path):
+        # A kubelet always has these.
+        for directory in (*paths.of_plugins, paths.staged_volumes):
+            directory.mkdir(mode=0o750, parents=True, exist_ok=True)
     if source.type == "DirectoryOrCreate":
         if not path.exists():
             path.mkdir(mode=0o755, parents=True)

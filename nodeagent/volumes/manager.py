@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
 
@@ -101,7 +101,7 @@ class VolumeManager:
         path = self._folders.volume(pod.metadata.uid, kind, volume.name)
         try:
             if kind == "host_path":
-                return host_paths.prepare(volume.name, source.host_path)
+                return host_paths.prepare(volume.name, source.host_path, self._folders)
             if kind == "empty_dir":
                 return _empty_dir(volume.name, path, source.empty_dir, _group(pod))
             if is_projection(kind):
@@ -155,6 +155,7 @@ class VolumeManager:
                     propagation=_PROPAGATIONS.get(mount.mount_propagation, cri.PROPAGATION_PRIVATE),
                 )
             )
+        result += self._aliases(result)
         mounted = {each.container_path for each in result}
         hosts = self._folders.hosts(uid)
         if "/etc/hosts" not in mounted and hosts.exists():
@@ -168,6 +169,21 @@ class VolumeManager:
             message.chmod(0o666)
             result.append(cri.Mount(container_path=path, host_path=str(message)))
         return result
+
+    def _aliases(self, given: Sequence[cri.Mount]) -> list[cri.Mount]:
+        """Mount the kubelet's directories at the agent's paths too, which are the ones in calls of CSI drivers."""
+        taken = {each.container_path for each in given}
+        return [
+            cri.Mount(
+                container_path=each.host_path,
+                host_path=each.host_path,
+                readonly=each.readonly,
+                propagation=each.propagation,
+            )
+            for each in given
+            if each.host_path not in taken
+            and str(self._folders.from_kubelet(Path(each.container_path))) == each.host_path
+        ]
 
     @staticmethod
     def devices_of(pod: Pod, container: Container, volumes: Mapping[str, Path]) -> list[cri.Device]:

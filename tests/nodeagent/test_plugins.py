@@ -14,9 +14,11 @@ import pytest
 from steersman.clock import RealClock
 from steersman.core.v1 import Node
 from steersman.errors import NotFound
+from steersman.rules.csi_volumes import WITH_SIDECARS
 from steersman.server.grpc_server import GrpcServer
 from steersman.storage.v1 import CSINode
 
+from nodeagent.paths import NodePaths
 from nodeagent.plugins.csi_drivers import CSIDrivers
 from nodeagent.plugins.csi_node import CSINodePublisher
 from nodeagent.plugins.registration import PluginWatcher
@@ -32,7 +34,7 @@ class NodeWithPlugins:
     def __init__(self, folder: Path) -> None:
         self.api: Any = MemoryApi()
         self.folder = folder / "plugins"
-        self.drivers = CSIDrivers()
+        self.drivers = CSIDrivers(NodePaths(folder))
         clock = RealClock()
         self.watcher = PluginWatcher(self.folder, {"CSIPlugin": self.drivers}, clock)
         self.publisher = CSINodePublisher(self.api, self.node, self.drivers, clock)
@@ -185,3 +187,13 @@ async def test_calls_are_forwarded_to_the_named_driver(
         driver.hangs.add("CreateVolume")
         assert await code_of("a", named, timeout_s=0.2) is grpc.StatusCode.DEADLINE_EXCEEDED
     await server.stop(0)
+
+
+async def test_a_driver_below_the_kubelets_directory_is_marked_as_having_sidecars(
+    node: NodeWithPlugins, driver: StubDriver
+) -> None:
+    driver.endpoint = f"/var/lib/kubelet/plugins/{driver.socket.name}"
+    await driver.start()
+    assert (await node.until_published(NAME)).metadata.annotations == {WITH_SIDECARS: NAME}
+    await driver.stop()
+    assert not (await node.until_published()).metadata.annotations

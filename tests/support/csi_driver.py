@@ -31,6 +31,7 @@ class StubDriver:
         self.name = name
         self.named = name
         self.versions = ["1.0.0"]
+        self.endpoint = ""
         self.kind = "CSIPlugin"
         self.node_id = "node-7"
         self.topology = {"topology.example.com/rack": "r1"}
@@ -66,7 +67,7 @@ class StubDriver:
 
     async def get_info(self, request: Any) -> csi.PluginInfo:
         await self._enter("GetInfo", request)
-        return csi.PluginInfo(type=self.kind, name=self.name, supported_versions=self.versions)
+        return csi.PluginInfo(type=self.kind, name=self.name, endpoint=self.endpoint, supported_versions=self.versions)
 
     async def notify_registration_status(self, request: Any) -> csi.RegistrationStatusResponse:
         self.statuses.append(request)

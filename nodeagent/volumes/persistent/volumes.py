@@ -72,7 +72,7 @@ class PersistentVolumes:
 
                 return await self._csi.mount(pod, source, finish)
             case "host_path":
-                return await self._threads.run(host_paths.prepare, source.volume, storage.host_path)
+                return await self._threads.run(host_paths.prepare, source.volume, storage.host_path, self._paths)
             case "local":
                 path = await self._threads.run(_local, source)
                 await self._threads.run(_own, pod, source, path)

@@ -8,6 +8,10 @@ from hashlib import sha256
 import csi
 
 from steersman.rules.persistent_volumes import READ_WRITE_ONCE_POD
+from steersman.storage.v1.csi_node_pb2 import CSINode
+
+# On a CSINode: the drivers that run with Kubernetes' sidecars, separated by commas. The controllers do not call them.
+WITH_SIDECARS = "steersman.io/drivers-with-sidecars"
 
 _Mode = csi.VolumeCapability.AccessMode
 _MODES = {
@@ -22,6 +26,11 @@ _PRECISE_MODES = {
     "ReadWriteOnce": _Mode.SINGLE_NODE_MULTI_WRITER,
     READ_WRITE_ONCE_POD: _Mode.SINGLE_NODE_SINGLE_WRITER,
 }
+
+
+def with_sidecars(csi_node: CSINode) -> set[str]:
+    """Return the drivers of a node that run with Kubernetes' sidecars."""
+    return set(filter(None, csi_node.metadata.annotations.get(WITH_SIDECARS, "").split(",")))
 
 
 def attachment_name(driver: str, volume_handle: str, node: str) -> str:

@@ -10,6 +10,7 @@ from google.protobuf.message import Message
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Secret
+from steersman.rules.csi_volumes import WITH_SIDECARS
 from steersman.rules.persistent_volumes import SELECTED_NODE
 from steersman.storage.v1 import CSINode
 
@@ -18,7 +19,7 @@ from tests.controllers.persistent_volume.objects import claim, storage_class
 from tests.support.controllers.manager import AddNode
 from tests.support.controllers.volumes import is_claim, told
 from tests.support.eventually import eventually
-from tests.support.memory_driver import TOPOLOGY, MemoryDriver
+from tests.support.memory_driver import DRIVER, TOPOLOGY, MemoryDriver
 
 
 async def test_a_claim_gets_a_new_volume_which_goes_with_it(node_api: Api, add_node: AddNode) -> None:
@@ -248,3 +249,18 @@ async def test_the_driver_of_every_node_brings_the_default_class(node_api: Api) 
     await node_api.csinodes.create(drivers)
     await node_api.persistentvolumeclaims.create(claim("other"))
     await eventually(lambda: told(node_api, "other", "FailedBinding"))
+
+
+async def test_a_driver_with_sidecars_is_left_to_them(node_api: Api, add_node: AddNode) -> None:
+    driver = MemoryDriver()
+    await add_node("n1", driver)
+    await node_api.csinodes.modify("n1", lambda found: found.metadata.annotations.update({WITH_SIDECARS: DRIVER}))
+    await node_api.storageclasses.create(storage_class("fast"))
+    await node_api.persistentvolumeclaims.create(claim("data", storage_class="fast"))
+    await eventually(lambda: told(node_api, "data", "ExternalProvisioning"))
+    # A claim of a missing class is reported by the same controllers, which have then seen the first one.
+    await node_api.persistentvolumeclaims.create(claim("later", storage_class="none"))
+    await eventually(lambda: told(node_api, "later", "ProvisioningFailed"))
+    assert not driver.volumes
+    await node_api.csinodes.modify("n1", lambda found: found.metadata.annotations.clear())
+    await eventually(lambda: is_claim(node_api, "data", "Bound"))
