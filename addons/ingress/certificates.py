@@ -63,6 +63,11 @@ class Certificates:
             if is_small and all(text.isascii() and len(text) <= PEM_BYTES_MAX for text in pair.values()):
                 yield f"certificate {name}", json.dumps({part: text.decode() for part, text in pair.items()})
 
+    def is_valid(self, name: SecretName) -> bool:
+        """Return whether a Secret exists, with a certificate and its key."""
+        found = self._secrets.shared.get(Key(*name))
+        return found is not None and bool(self._check(found).is_pair)
+
     def problems_of_ingress(self, ingress: Ingress) -> Iterator[tuple[str, str]]:
         """Yield the problems of an Ingress' certificates, as reason and message.
 

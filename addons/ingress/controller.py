@@ -26,7 +26,7 @@ from addons.ingress.gateway_api.follower import GatewayFollower
 from addons.ingress.gateway_api.references import TLS_TYPE
 from addons.ingress.password_files import PasswordFiles
 from addons.ingress.problem_events import REPORT_AGAIN_S, ProblemEvents
-from addons.ingress.routes import Route, owner_label
+from addons.ingress.routes import Route, SecretName, owner_label
 from addons.ingress.routing_table import CONTROLLER, DEFAULT_CLASS, RoutingTable, compile_table, is_ours
 
 log = structlog.get_logger(__name__)
@@ -122,8 +122,8 @@ class IngressController:
                 group.create_task(informer.run())
             for source in (services, self._backends.slices):
                 source.on_change(lambda _old, _new: self._note_addresses())
-            for referred in (services, self.secrets):
-                referred.on_change(self._refer)
+            services.on_change(self._refer)
+            self.secrets.on_change(lambda _old, _new: self._gateways.refresh())
             group.create_task(self._gateways.run())
             for informer in informers:
                 await informer.synced()
@@ -176,8 +176,9 @@ class IngressController:
 
     def _exists(self, kind: str, namespace: str, name: str) -> bool:
         """Return whether there is a Service or a Secret with a certificate."""
-        informer: Informer[Any] = self._backends.services if kind == "Service" else self.secrets
-        return informer.shared.get(Key(namespace, name)) is not None
+        if kind == "Secret":
+            return self._certificates.is_valid(SecretName(namespace, name))
+        return self._backends.services.shared.get(Key(namespace, name)) is not None
 
     def _entries(self, table: RoutingTable) -> dict[str, str]:
         """Return what the router needs, and note what is missing."""

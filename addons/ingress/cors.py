@@ -43,12 +43,12 @@ def cors_rules(given: Mapping[str, Any]) -> str:
     }
     response = {"Access-Control-Expose-Headers": _listed(given, "exposeHeaders")}
     if given.get("allowCredentials"):
-        response["Access-Control-Allow-Credentials"] = preflight["Access-Control-Allow-Credentials"] = "true"
+        response["Access-Control-Allow-Credentials"] = "true"
     rules = {
         "any": "*" in origins,
         "exact": exact,
         "wildcards": wildcards,
-        "preflight": {name: value for name, value in preflight.items() if value},
+        "preflight": {name: value for name, value in (preflight | response).items() if value},
         "response": {name: value for name, value in response.items() if value},
     }
     return json.dumps(rules)

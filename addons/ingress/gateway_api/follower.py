@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import structlog
-from steersman import errors
+from steersman import errors, kinds
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
 from steersman.clock import Clock, to_timestamp
@@ -196,6 +196,8 @@ class GatewayFollower:
 
     async def _follow(self, kind: CustomKind, last: asyncio.Task[None] | None) -> None:
         """Follow a kind. The objects of its last definition count until those of the new one are known."""
+        # Events about its objects name the kind.
+        kinds.add(kind)
         informer: Informer[Any] = Informer(self._api.resource(kind), clock=self._clock)
         informer.on_change(lambda _old, _new: self.refresh())
         try:

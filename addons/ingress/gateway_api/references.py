@@ -69,6 +69,6 @@ class References:
             # The same answer whether it exists or not.
             return Problem("RefNotPermitted", f"{wanted} {target}/{name}: no ReferenceGrant in {target} allows this")
         if not self.exists(wanted, target, name):
-            needed = f"{wanted} {target}/{name}" + (f" of type {TLS_TYPE}" if wanted == "Secret" else "")
-            return Problem(missing, f"{needed} not found")
+            content = f" of type {TLS_TYPE}, with a certificate and its key," if wanted == "Secret" else ""
+            return Problem(missing, f"{wanted} {target}/{name}{content} not found")
         return target, name

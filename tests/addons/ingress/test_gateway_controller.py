@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import json
+import sys
 from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any
 
 import pytest
+from steersman import kinds
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.controller.event_recorder import EventRecorder
 from steersman.core.v1 import Secret
@@ -21,7 +23,7 @@ from steersman.testing import ControlPlane, control_plane
 from addons.ingress.backends import Backends
 from addons.ingress.controller import IngressController
 from addons.ingress.gateway_api.follower import PLURALS
-from tests.addons.ingress.gateways import gateway, route, rule
+from tests.addons.ingress.gateways import HTTPS, gateway, route, rule
 from tests.apiserver.objects import service
 from tests.support.eventually import eventually
 from tests.support.ingress.objects import ingress
@@ -226,3 +228,37 @@ async def test_acme_is_left_to_cert_manager_once_that_can_run(world: World) -> N
     await eventually(lambda: issuers[-1] == {"cluster"}, 20)
     await definitions.delete(metadata["name"])
     await eventually(lambda: issuers[-1] == {"letsencrypt", "cluster"}, 20)
+
+
+async def test_a_gateway_with_a_malformed_certificate_says_so(world: World, monkeypatch) -> None:
+    api, add = world.plane.api, kinds.add
+
+    def add_for_the_ingress(kind):
+        if sys._getframe(1).f_globals["__name__"].startswith("addons.ingress"):
+            add(kind)
+
+    # The ingress has a process of its own, to which the other services add no kinds.
+    monkeypatch.setattr(kinds._custom, "by_message", {})
+    monkeypatch.setattr(kinds, "add", add_for_the_ingress)
+
+    async def kind_of_gateways():
+        return next((each for each in await discovery.load(api) if each.plural == "gateways"), None)
+
+    gateways = api.resource(await eventually(kind_of_gateways, 20))
+    secret = Secret(metadata={"name": "web-tls", "namespace": "default"}, type="kubernetes.io/tls")
+    secret.data.update({"tls.crt": b"no", "tls.key": b"no"})
+    await api.secrets.create(secret)
+    data = {**gateway(HTTPS), "metadata": {"name": "edge", "namespace": "default"}}
+    await gateways.create(codec.decode(gateways.kind.message, data))
+
+    async def has_reason(reason: str) -> bool:
+        listeners = codec.encode(await gateways.get("edge", namespace="default")).get("status", {}).get("listeners", [])
+        found = [each["reason"] for one in listeners for each in one["conditions"] if each["type"] == "ResolvedRefs"]
+        return found == [reason]
+
+    await eventually(lambda: has_reason("InvalidCertificateRef"), 20)
+    now = world.plane.clock.now()
+    pair = Authority.create("test", now=now).issue("web", hosts=["a.example.com"], now=now)
+    renewed = dict(zip(("tls.crt", "tls.key"), pair, strict=True))
+    await api.secrets.modify("web-tls", lambda found: found.data.update(renewed), namespace="default")
+    await eventually(lambda: has_reason("ResolvedRefs"), 20)

@@ -194,6 +194,7 @@ async def test_pages_of_allowed_origins_may_read_responses(proxy: Proxy) -> None
         "access-control-allow-methods": "GET, PUT",
         "access-control-allow-headers": "x-a, x-b",
         "access-control-allow-credentials": "true",
+        "access-control-expose-headers": "X-Total",
         "access-control-max-age": "5",
     }
 
