@@ -30,6 +30,9 @@ _SECONDS_MIN, _SECONDS_MAX = -62_135_596_800, 253_402_300_799
 _MICRO_TIMES = frozenset({"acquireTime", "renewTime", "eventTime", "lastObservedTime"})
 # Fields for gRPC clients that Kubernetes does not have.
 _HIDDEN = frozenset({"CustomResourceDefinitionStatus.protos", "CustomResourceDefinitionStatus.compressedProtos"})
+# Parts that are equal in all replicas of a workload. Their documents are remembered.
+_RECURRING = frozenset({"Container", "FieldsV1", "OwnerReference", "Toleration", "Volume"})
+_RECURRING_BYTES_MAX = 4096
 
 
 @lru_cache(maxsize=4096)
@@ -67,7 +70,20 @@ def _of_value(field: FieldDescriptor) -> Converter | None:
         return (lambda data: base64.b64encode(data).decode()) if field.type == field.TYPE_BYTES else None
     if field.message_type.full_name == TIMESTAMP and field.json_name in _MICRO_TIMES:
         return _micro_time
+    if field.message_type.name in _RECURRING:
+        return _encode_recurring
     return _VALUES.get(field.message_type.full_name, encode)
+
+
+def _encode_recurring(message: Message) -> object:
+    encoded = message.SerializeToString(deterministic=True)
+    convert = _remembered if len(encoded) <= _RECURRING_BYTES_MAX else _remembered.__wrapped__
+    return convert(message.DESCRIPTOR, encoded)
+
+
+@lru_cache(maxsize=256)
+def _remembered(descriptor: Descriptor, encoded: bytes) -> object:
+    return _VALUES.get(descriptor.full_name, encode)(GetMessageClass(descriptor).FromString(encoded))
 
 
 def _of_field(field: FieldDescriptor) -> Converter | None:
@@ -104,7 +120,7 @@ def _empty_value(field: FieldDescriptor) -> object:
 
 
 def encode(message: Message) -> Document:
-    """Return the document of a message. Its empty parts are shared with other documents: do not change them."""
+    """Return the document of a message. Its parts are shared with other documents: do not change them."""
     rows, empty = _table(message.DESCRIPTOR)
     document = empty.copy()
     for field, value in message.ListFields():
