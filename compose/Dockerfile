@@ -36,7 +36,7 @@ CMD ["controllers.cloud"]
 
 FROM steersman AS steer
 ENV STEERCONFIG=/etc/steersman/admin.config
-ENTRYPOINT ["python", "-c", "from steer.main import main; main()"]
+ENTRYPOINT ["python", "-m", "lab.compose.command"]
 
 # A node runs containers, so it needs root rights, and programs that the other services do not.
 FROM steersman AS node

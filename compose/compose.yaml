@@ -59,6 +59,7 @@ x-apiserver: &apiserver
     test: python -m lab.compose.health localhost:6443 /etc/steersman/ca.crt /etc/steersman/admin.pem
   command:
     - >-
+      sh compose/kube-api.sh &
       exec python -m apiserver
       --bind-address=0.0.0.0:6443
       --advertise-address=$$(hostname -i)

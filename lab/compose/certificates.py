@@ -28,7 +28,7 @@ def main() -> None:
     renewal.renew_due(folder, now)
     authorities = certificates.shared_keys(folder, f"steersman-{CLUSTER}", now)
     certificates.issue(folder, certificates.control_identities(given.hosts.split(","), SERVICE_CIDR), authorities, now)
-    for name in ("scheduler", "controllers", "cloud-controllers"):
+    for name in ("scheduler", "controllers", "cloud-controllers", "kube-api"):
         certificates.configure(folder, name, CLUSTER, given.apiservers, folder / "ca.crt")
     for node in given.nodes.split(","):
         place = folder / node

@@ -36,6 +36,17 @@ CAPABILITIES = (
 WRITABLE = (
     "for path in /proc/sys /proc/bus /proc/fs /proc/irq; do umount $$path || true; done; mount -o remount,rw /sys"
 )
+REVIEW = """
+import contextlib, json, ssl, sys, urllib.request as web
+request = web.Request(
+    "https://10.96.0.1/apis/authentication.k8s.io/v1/selfsubjectreviews", b"{}",
+    {"Authorization": f"Bearer {sys.argv[1]}", "Content-Type": "application/json"},
+)
+tls = ssl.create_default_context(cafile="/etc/steersman/ca.crt")
+opener = web.build_opener(web.ProxyHandler({}), web.HTTPSHandler(context=tls))
+with contextlib.suppress(OSError):
+    print(json.load(opener.open(request, timeout=5))["status"]["userInfo"]["username"])
+"""
 
 
 @dataclass(frozen=True)
@@ -142,6 +153,12 @@ def docker(tmp_path: Path) -> Iterator[Docker]:
             shutil.rmtree(tmp_path / large, ignore_errors=True)
 
 
+def rest_user(docker: Docker, tool) -> str:
+    """Return the user as whom the REST API takes a service account's token on a node; empty if it does not answer."""
+    token = tool("create", "token", "default").strip()
+    return docker.compose("exec", "-T", "n1", "python", "-c", REVIEW, token).strip()
+
+
 def test_a_service_answers_also_after_containers_were_lost(docker: Docker) -> None:
     docker.compose("up", "--detach")
 
@@ -154,7 +171,12 @@ def test_a_service_answers_also_after_containers_were_lost(docker: Docker) -> No
 
     eventually_sync(lambda: len(re.findall(r"^n\d +Ready ", tool("get", "nodes"), re.M)) == 2, 120)
     assert set(re.findall(r"Hello from \S+ on (n\d)", docker.compose("run", "--rm", "demo"))) <= {"n1", "n2"}
+    assert "enabled" in tool("addons", "enable", "kube-api")
+    eventually_sync(lambda: rest_user(docker, tool) == "system:serviceaccount:default:default", 60)
     # One member of the store and one apiserver are not missed, and the pods of a lost node run elsewhere.
     docker.compose("stop", "--timeout", "1", "store1", "apiserver1", "n2")
     eventually_sync(lambda: tool("get", "pods", "-o", "wide").count(" n1 ") == 3, 120)
     assert set(re.findall(r"Hello from \S+ on (n\d)", docker.compose("run", "--rm", "demo"))) == {"n1"}
+    eventually_sync(lambda: rest_user(docker, tool) == "system:serviceaccount:default:default", 60)
+    assert "disabled" in tool("addons", "disable", "kube-api")
+    eventually_sync(lambda: "addons.kube_api" not in docker.compose("top", "apiserver2"), 60)
