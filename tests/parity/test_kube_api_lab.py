@@ -7,14 +7,14 @@ import socket
 import subprocess
 import sys
 import termios
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 
-from addons.kube_api.personal.profile import Profile
 from tests.e2e.cluster import EXAMPLE, world
 from tests.support.eventually import eventually_sync
 from tests.support.kubernetes import program
+from tests.support.lab_kubectl import kubectl_of
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 
@@ -33,44 +33,11 @@ asyncio.run(main())
 """
 
 
-class Kubectl:
-    def __init__(self, lab):
-        self.lab = lab
-        self.environment = {
-            "KUBECONFIG": str(lab.folder / "kubeconfig"),
-            "HOME": str(lab.folder),
-            "PATH": os.environ["PATH"],
-        }
-
-    def start(self, *words, over_websocket="true", **options):
-        choice = dict.fromkeys(("KUBECTL_REMOTE_COMMAND_WEBSOCKETS", "KUBECTL_PORT_FORWARD_WEBSOCKETS"), over_websocket)
-        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-        return subprocess.Popen([program("kubectl"), *words], env={**self.environment, **choice}, **pipes, **options)
-
-    def __call__(self, *words, stdin=b"", code=0, **options):
-        with self.start(*words, **options) as process:
-            out, err = process.communicate(stdin, timeout=120)
-        assert process.returncode == code, err.decode()
-        return out if not code else err
-
-    @contextmanager
-    def running(self, *words, **options):
-        with self.start(*words, **options) as process:
-            try:
-                yield process
-            finally:
-                process.kill()
-
-
 @pytest.fixture(scope="module")
 def kubectl():
     with world(nodes=1) as lab:
         lab.up("--nodes", "1")
-        run = Kubectl(lab)
-        lab.steer("kubeconfig", "--file", run.environment["KUBECONFIG"])
-        [directory] = (lab.folder / "kube-api").iterdir()
-        profile = Profile.read(directory)
-        try:
+        with kubectl_of(lab) as run:
             run("apply", "-f", str(EXAMPLE))
             run(
                 "run",
@@ -89,10 +56,6 @@ def kubectl():
             run("rollout", "status", "deploy/web")
             run("wait", "pod/echo", "--for=condition=Ready", "--timeout=100s")
             yield run
-            assert profile.log.read_text() == ""
-        finally:
-            profile.settings()[0].unlink()
-            eventually_sync(lambda: not profile.is_served(), 60)
 
 
 def test_logs_are_read_and_followed(kubectl):

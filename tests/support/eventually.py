@@ -24,7 +24,7 @@ async def eventually(predicate: Callable[[], Any | Awaitable[Any]], timeout_s: f
         await asyncio.sleep(POLL_S)
 
 
-def eventually_sync(predicate: Callable[[], Any], timeout_s: float = 10.0) -> Any:
+def eventually_sync(predicate: Callable[[], Any], timeout_s: float = 10.0, poll_s: float = POLL_S) -> Any:
     """Like `eventually`, for synchronous tests."""
     deadline = time.monotonic() + timeout_s
     while True:
@@ -32,7 +32,7 @@ def eventually_sync(predicate: Callable[[], Any], timeout_s: float = 10.0) -> An
         if value:
             return value
         assert time.monotonic() < deadline, f"not true within {timeout_s:g} s: {_describe(predicate)}"
-        time.sleep(POLL_S)
+        time.sleep(poll_s)
 
 
 def _describe(predicate: Callable[[], Any]) -> str:
