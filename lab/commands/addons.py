@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import config_path, existing, explained, name_option
+from lab.commands.cluster import config_path, existing, explained
+from lab.commands.target import Form, is_local, is_virtual, target_option
 
 if TYPE_CHECKING:
     from host.addons.catalog import Addon
@@ -32,7 +33,7 @@ _names = click.argument("names", metavar="ADDON...", nargs=-1, required=True)
 
 
 @addons.command("list", epilog="\b\nExamples:\n  steer addons list")
-@name_option
+@target_option(Form.VIRTUAL, Form.INSTALLED)
 @click.pass_context
 def list_(ctx: click.Context, name: str) -> None:
     """List the addons with their states."""
@@ -40,12 +41,10 @@ def list_(ctx: click.Context, name: str) -> None:
 
     from host.addons.catalog import ADDONS
     from host.commands.addons import read_states
-    from lab import state_file
-    from lab.layout import Lab
 
     with explained():
         _continue_inside(ctx, name, "list")
-        states = read_states() if state_file.read(Lab(name)) is None else None
+        states = None if is_local(name) else read_states()
         if states is None:
             lab, settings = existing(name)
             states = {each: _state(lab, ADDONS[each], settings) for each in settings.addons if each in ADDONS}
@@ -74,7 +73,7 @@ def _state(lab: Lab, addon: Addon, settings: LabSettings) -> str:
 
 @addons.command(epilog="\b\nExamples:\n  steer addons enable ingress metrics")
 @_names
-@name_option
+@target_option(Form.VIRTUAL, Form.INSTALLED)
 @click.pass_context
 def enable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
     """Start addons on all control planes, now and whenever the cluster starts.
@@ -92,7 +91,7 @@ def enable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
 
 @addons.command(epilog="\b\nExamples:\n  steer addons disable metrics")
 @_names
-@name_option
+@target_option(Form.VIRTUAL, Form.INSTALLED, is_destructive=True)
 @click.pass_context
 def disable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
     """Stop addons. Their data stays until the cluster is deleted."""
@@ -108,7 +107,7 @@ def _continue_inside(ctx: click.Context, name: str, *words: str) -> None:
     """Replace this process by the same command on a control plane, if the lab has virtual machines."""
     from lab.commands.lab import virtual_driver
 
-    driver = virtual_driver(ctx, name)
+    driver = virtual_driver(ctx, name) if is_virtual(name) else None
     if driver is not None:
         command = driver.steer_command("addons", *words)
         os.execvp(command[0], command)
@@ -135,10 +134,8 @@ def write_objects(lab: Lab, before: LabSettings, now: LabSettings, progress: Pro
 def _apply(ctx: click.Context, name: str, *, enabled: Sequence[str] = (), disabled: Sequence[str] = ()) -> None:
     """Record which addons are enabled, and let the running machines follow."""
     from host.commands.addons import change
-    from lab import state_file
-    from lab.layout import Lab
 
-    if state_file.read(Lab(name)) is not None or not change(enabled, disabled):
+    if is_local(name) or not change(enabled, disabled):
         _apply_locally(ctx, name, enabled, disabled)
     verb, names = ("enabled", enabled) if enabled else ("disabled", disabled)
     for each in names:

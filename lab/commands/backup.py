@@ -11,7 +11,8 @@ from pathlib import Path
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import config_path, existing, explained, name_option
+from lab.commands.cluster import config_path, existing, explained
+from lab.commands.target import Form, is_local, target_option
 
 
 @contextmanager
@@ -27,7 +28,7 @@ def _explained() -> Iterator[None]:
 
 @click.command(epilog="\b\nExamples:\n  steer backup monday.backup\n  steer backup --name second second.backup")
 @click.argument("file", type=click.Path(path_type=Path))
-@name_option
+@target_option(Form.INSTALLED)
 def backup(file: Path, name: str) -> None:
     """Save a cluster to FILE: its objects, certificates and settings.
 
@@ -38,10 +39,9 @@ def backup(file: Path, name: str) -> None:
     from host.progress import Progress
     from lab import backup as backups
     from lab import state_file
-    from lab.layout import Lab
 
     with _explained():
-        if state_file.read(Lab(name)) is None and save_cluster(file):
+        if not is_local(name) and save_cluster(file):
             return
         lab, settings = existing(name)
         if settings.etcd:

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import existing, explained, name_option
+from lab.commands.cluster import existing, explained
+from lab.commands.target import target_option
 
 if TYPE_CHECKING:
     from lab.layout import Lab
@@ -23,7 +24,7 @@ def certificates() -> None:
 
 
 @certificates.command("list", epilog="\b\nExamples:\n  steer certificates list")
-@name_option
+@target_option()
 def list_certificates(name: str) -> None:
     """List all certificates with their subjects, expiry and renewal times."""
     from steer.output import printers
@@ -53,7 +54,7 @@ Examples:
 """
 )
 @click.argument("chosen", metavar="[FILE]...", nargs=-1)
-@name_option
+@target_option()
 def renew(chosen: tuple[str, ...], name: str) -> None:
     """Renew certificates now. Services reload them without a restart.
 

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any
 import click
 from steer.errors import CommandError, report_errors
 
+from lab.commands.target import NAME, Form, is_local, target_option
+
 if TYPE_CHECKING:
     from host.progress import Progress
     from lab.drivers.driver import Driver
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
     from lab.layout import Lab
     from lab.state_file import LabSettings
 
-NAME, NODES = "lab", 3
+NODES = 3
 
 
 @contextmanager
@@ -434,7 +436,7 @@ def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
 
 
 @click.command(epilog="\b\nExamples:\n  steer down\n  steer down --name second")
-@name_option
+@target_option(is_destructive=True)
 @click.pass_context
 def down(ctx: click.Context, name: str) -> None:
     """Stop a cluster and delete it with its network, objects and files.
@@ -458,7 +460,7 @@ def down(ctx: click.Context, name: str) -> None:
 
 
 @click.command(epilog="\b\nExamples:\n  steer status\n  steer status --name second")
-@name_option
+@target_option(Form.INSTALLED)
 @click.pass_context
 def status(ctx: click.Context, name: str) -> None:
     """Show the services of a local cluster, or of this computer in a larger one, with their states and logs.
@@ -466,11 +468,9 @@ def status(ctx: click.Context, name: str) -> None:
     Alarms of the store, such as a full disk, follow. The exit code is 1 if a service is down or there is an alarm.
     """
     from host.commands.status import show_services
-    from lab import state_file
-    from lab.layout import Lab
 
     with explained():
-        if state_file.read(Lab(name)) is None and show_services():
+        if not is_local(name) and show_services():
             return
         shown = driver_of(ctx, name).status()
         click.echo(shown.text)
@@ -511,7 +511,7 @@ _machine_argument = click.argument("machine", metavar="MACHINE")
 
 @node.command(epilog="\b\nExamples:\n  steer node stop n2\n  steer node stop control --name second")
 @_machine_argument
-@name_option
+@target_option(is_destructive=True)
 @click.pass_context
 def stop(ctx: click.Context, machine: str, name: str) -> None:
     """Stop a machine with all its processes. Its files stay; pods that will not come back are named."""
@@ -536,7 +536,7 @@ def warning_of_lost_pods(ctx: click.Context, driver: Driver, machines: list[str]
 
 @node.command(epilog="\b\nExamples:\n  steer node start n2")
 @_machine_argument
-@name_option
+@target_option()
 @click.pass_context
 def start(ctx: click.Context, machine: str, name: str) -> None:
     """Start a machine that was stopped."""
@@ -555,7 +555,7 @@ Examples:
 )
 @_machine_argument
 @click.argument("command", nargs=-1, type=click.UNPROCESSED)
-@name_option
+@target_option()
 @click.pass_context
 def shell(ctx: click.Context, machine: str, command: tuple[str, ...], name: str) -> None:
     """Run a shell, or COMMAND, in a machine, with its processes, network and files."""

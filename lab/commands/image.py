@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import existing, explained, name_option
+from lab.commands.cluster import existing, explained
+from lab.commands.target import target_option
 
 if TYPE_CHECKING:
     from host.machine import Machine
@@ -34,7 +35,7 @@ Examples:
 """
 )
 @click.argument("source", metavar="ARCHIVE|IMAGE")
-@name_option
+@target_option()
 def load(source: str, name: str) -> None:
     """Load a local image into every running node, without a registry."""
     from host.progress import Progress
@@ -66,7 +67,7 @@ Examples:
 """
 )
 @click.argument("source", metavar="ARCHIVE|IMAGE")
-@name_option
+@target_option()
 def push(source: str, name: str) -> None:
     """Push a local image to the cluster's registry, from which every node can pull it.
 

@@ -21,11 +21,13 @@ def test_a_destroyed_cluster_runs_again() -> None:
         eventually_sync(lambda: len(cluster.pods()) == 3, 60)
         address = cluster.service_url()
         file = cluster.folder / "backup"
-        cluster.steer("backup", str(file), *name)
+        cluster.steer("backup", str(file))
         assert file.stat().st_mode & 0o77 == 0, "it contains keys"
         assert "already exists" in cluster.run("backup", str(file), *name).err
         assert "exists" in cluster.run("restore", str(file), *name).err
 
+        # Without a name it could have meant the lab `lab`.
+        assert f"--name {cluster.name}" in cluster.run("down").err
         cluster.steer("down", *name)
         damaged = cluster.folder / "damaged"
         content = bytearray(file.read_bytes())
