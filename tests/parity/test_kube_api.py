@@ -18,18 +18,19 @@ from tests.parity.player import playing
 from tests.support.eventually import eventually_sync
 
 IN_CI = (
-    "a strategic patch orders, replaces and deletes",
-    "appliers conflict",
-    "status is applied and patched",
-    "unknown fields are refused unless validation is off",
-    "custom resources keep their values",
-    "create makes workloads",
-    "delete and wait",
-    "certificates are approved and denied",
-    "debug copies a pod, and adds a container",
-    "nodes are cordoned, tainted and drained",
+    "apply: a strategic patch orders, replaces and deletes",
+    "apply: appliers conflict",
+    "apply: status is applied and patched",
+    "apply: unknown fields are refused unless validation is off",
+    "apply: custom resources keep their values",
+    "commands: create makes workloads",
+    "commands: delete and wait",
+    "commands: certificates are approved and denied",
+    "commands: debug copies a pod, and adds a container",
+    "objects: nodes are cordoned, tainted and drained",
 )
-SCENARIOS = [each for each in scenario.written() if each.name in IN_CI or os.environ.get("PARITY_KUBECTL") == "all"]
+WRITTEN = {each.name: each for each in scenario.written()}
+SCENARIOS = [WRITTEN[name] for name in (WRITTEN if os.environ.get("PARITY_KUBECTL") == "all" else IN_CI)]
 SEQUENCES = yaml.safe_load((scenario.HERE / "requests.yaml").read_text())
 pytestmark = pytest.mark.timeout(1800)
 
