@@ -45,7 +45,8 @@ def node_of(pod: Any) -> list[str]:
 
 def label_of(obj: Any) -> list[str]:
     """Index objects by their namespace and each label, for `with_labels`."""
-    return [_label(obj.metadata.namespace, key, value) for key, value in obj.metadata.labels.items()]
+    # Equal maps of protobuf iterate in different orders, which would index an unchanged object again.
+    return sorted(_label(obj.metadata.namespace, key, value) for key, value in obj.metadata.labels.items())
 
 
 def with_labels(objects: SharedObjects[Any], namespace: str, labels: Mapping[str, str]) -> list[Any]:
@@ -53,7 +54,7 @@ def with_labels(objects: SharedObjects[Any], namespace: str, labels: Mapping[str
 
     Needs the index `BY_LABEL`. The time depends on the objects with the rarest of the labels, not on the namespace.
     """
-    found = min((objects.by_index(BY_LABEL, _label(namespace, *label)) for label in labels.items()), key=len)
+    found = min((objects.by_index(BY_LABEL, _label(namespace, *label)) for label in sorted(labels.items())), key=len)
     return [obj for obj in found if all(obj.metadata.labels.get(key) == value for key, value in labels.items())]
 
 
