@@ -42,7 +42,7 @@ async def test_a_pod_that_is_deleted_during_a_call_of_the_runtime_leaves_no_shim
         await asyncio.sleep(durations[0] * moment / MOMENTS)
         await cluster.api.pods.delete(f"brief-{moment}", grace_period_s=0)
     await cluster.until(lambda: not cluster.containers() and not cluster.machine.pod_processes(), 30)
-    # Whether a shim stays depends on milliseconds; a cancelled call is what makes it possible.
+    # A shim leaks only at some moments, and only after a cancelled call.
     cancelled = [line for line in log.read_bytes()[known:].splitlines() if b"context canceled" in line]
     assert not cancelled
 
