@@ -87,4 +87,6 @@ def test_the_proxy_refuses_other_users(cluster):
 
     with proxy(cluster) as address:
         assert as_user(os.getuid(), address).returncode == 0
-        assert any(word in as_user(65534, address).stderr for word in ("ConnectionResetError", "RemoteDisconnected"))
+        # The connection is reset if the request arrived before it was closed.
+        refusal = as_user(65534, address).stderr
+        assert "ConnectionResetError" in refusal or "RemoteDisconnected" in refusal, refusal
