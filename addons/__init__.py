@@ -1,1 +1,1 @@
-"""Services beside the cluster's core."""
+"""The services that `steer addons list` shows."""

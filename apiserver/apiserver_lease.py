@@ -11,14 +11,14 @@ from contextlib import suppress
 from typing import Any
 
 import structlog
+from steersman._base.running_time import RunningClock, boot_time
 from steersman.clock import Clock, to_timestamp
 from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
-from steersman.rules import heartbeats
-from steersman.running_time import RunningClock, boot_time
-from steersman.selectors import of_map
+from steersman.rules.nodes import heartbeats
+from steersman.rules.selectors import of_map
 
 from apiserver import errors
 from apiserver.authn.user import MASTERS, User

@@ -12,15 +12,14 @@ from pathlib import Path
 import grpc
 import structlog
 from prometheus_client import CollectorRegistry
-from steersman import transport
+from steersman._base import transport
 from steersman.clock import Clock, RealClock
 from steersman.custom_resources.kind import CustomKind
-from steersman.node_channels import NodeChannel, node_channels
 from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
 
 from apiserver import errors, flowcontrol, strategies
 from apiserver.admission.webhooks.client import WebhookClient
+from apiserver.apiextensions.definitions import CustomResources
 from apiserver.apiserver_lease import ApiserverLease
 from apiserver.audit import policy as audit_policy
 from apiserver.audit.log import AuditLog, RotatedFile
@@ -31,7 +30,6 @@ from apiserver.authn.bootstrap_tokens import BootstrapTokens
 from apiserver.authn.service_account_tokens import ACCOUNTS, ServiceAccountTokens
 from apiserver.authn.token_authenticator import TokenAuthenticator
 from apiserver.config import ApiserverSettings, AuditSettings, TokenSettings
-from apiserver.custom_resources.definitions import CustomResources
 from apiserver.flowcontrol import FlowController
 from apiserver.metrics import Metrics
 from apiserver.registry import autoscalers
@@ -58,6 +56,8 @@ from apiserver.watchcache.freshness import RevisionReader
 from apiserver.webhooks.addresses import ServerFinder
 from apiserver.webhooks.caller import WebhookCaller
 from apiserver.workers import Worker
+from component_base.metrics import MetricsServer
+from component_base.node_channels import NodeChannel, node_channels
 
 log = structlog.get_logger(__name__)
 

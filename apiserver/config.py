@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from steersman.rules.heartbeats import INTERVAL_S
-from steersman.rules.ip_families import family_of
+from steersman.rules.nodes.heartbeats import INTERVAL_S
+from steersman.rules.services.ip_families import family_of
 
 if TYPE_CHECKING:
     from steersman.server.tls import TLSFiles

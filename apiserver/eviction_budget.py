@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from google.protobuf.timestamp_pb2 import Timestamp
-from steersman import selectors
+from steersman.rules import selectors
 from steersman.rules.conditions import is_ready
 
 from apiserver import errors

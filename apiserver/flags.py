@@ -8,7 +8,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
 from pathlib import Path
 
-from steersman.rules.ip_families import family_of
+from steersman.rules.services.ip_families import family_of
 from steersman.server import flags
 
 from apiserver.config import DEFAULT_ISSUER, ApiserverSettings, AuditSettings, ServiceRange, TokenSettings
@@ -230,7 +230,7 @@ def _audit(arguments: Namespace) -> AuditSettings | None:
 
 def workers_of(arguments: Namespace) -> int:
     """Return the number of processes; exits with an error if it is impossible."""
-    from steersman import transport
+    from steersman._base import transport
 
     # The server reports invalid values of the variable.
     is_shareable = os.environ.get(transport.VARIABLE) != transport.GRPCIO

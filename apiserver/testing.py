@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from steersman.node_channels import node_channels
-from steersman.pki import key_pem, new_key, write_private
+from steersman.server.pki import key_pem, new_key, write_private
 from steersman.testing.environment import Environment
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange, TokenSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 
 # Idle watches of all kinds that wake each second take half of the time of a test on virtual time.
 STORAGE_PROGRESS_S = 30.0

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import structlog
-from steersman.retry import Backoff
+from steersman._base.retry import Backoff
 from steersman.server.flags import split_host_port
 from steersman.server.grpc_server import BindError, SharedSockets
 

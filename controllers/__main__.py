@@ -9,7 +9,7 @@ from steersman.server import logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
 
-from controllers.command_line import parser, settings
+from controllers.flags import parser, settings
 
 
 def main() -> None:

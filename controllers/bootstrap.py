@@ -12,16 +12,16 @@ from steersman import kinds
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.controller.manager import Manager
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
-from steersman.node_channels import NodeChannel
 
+from component_base.node_channels import NodeChannel
 from controllers import event_ttl
 from controllers.certificates.controller import CertificateController, CertificateSigner
 from controllers.certificates.renewer import CertificateRenewer
 from controllers.cluster_role_aggregation import ClusterRoleController
 from controllers.cron_job.controller import CronJobController
 from controllers.csi.client import CSIClient
-from controllers.custom_resources.cleanup import CustomResourceCleanup
-from controllers.custom_resources.informers import CustomInformers, KindFollower
+from controllers.custom_resource_definition.cleanup import CustomResourceCleanup
+from controllers.custom_resource_definition.informers import CustomInformers, KindFollower
 from controllers.daemon_set.controller import DaemonSetController
 from controllers.deployment.controller import DeploymentController
 from controllers.disruption.controller import DisruptionController

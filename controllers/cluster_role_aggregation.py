@@ -12,7 +12,7 @@ from steersman import errors
 from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Manager
 from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
-from steersman.selectors import SelectorError, of_message
+from steersman.rules.selectors import SelectorError, of_message
 
 MANAGER = "clusterrole-aggregation-controller"
 

@@ -10,12 +10,14 @@ import structlog
 from prometheus_client import CollectorRegistry
 from steersman import config
 from steersman.client import connect
+from steersman.controller import election_flags
 from steersman.controller.manager import Manager
 from steersman.controller.program import run_until
 from steersman.server import flags
 from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
+
+from component_base.metrics import MetricsServer
 
 log = structlog.get_logger(__name__)
 
@@ -50,7 +52,7 @@ async def serve(
     registry = CollectorRegistry()
     server = GrpcServer([], services=[])
     server.listen(arguments.bind_address, tls)
-    manager = Manager(api, name, registry=registry, leader_election=flags.election(arguments))
+    manager = Manager(api, name, registry=registry, leader_election=election_flags.election(arguments))
     setup(manager)
     metrics = MetricsServer.start(arguments.metrics_address, tls, registry, extra=pages(manager))
     await server.start()

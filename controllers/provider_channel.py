@@ -8,9 +8,9 @@ from typing import Any, TypeVar
 import grpc
 from google.protobuf.message import Message
 from steersman import errors
+from steersman._base.transport import Channel, ChannelOptions, open_channel
 from steersman.server import flags
 from steersman.server.tls import client_context
-from steersman.transport import Channel, ChannelOptions, open_channel
 
 M = TypeVar("M", bound=Message)
 

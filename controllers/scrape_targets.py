@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable, Mapping
 from steersman.controller.manager import Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
-from steersman.server import apiserver_addresses
+
+from component_base import apiserver_addresses
 
 NODES, CONTROL_PLANES = "/targets/nodes", "/targets/control-planes"
 

@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager
 
 from steersman.client import connect
 from steersman.controller.manager import Manager
-from steersman.node_channels import node_channels
 from steersman.testing.environment import Environment
 
+from component_base.node_channels import node_channels
 from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.node.controller import NodeSettings as NodeSettings
 from controllers.node.ipam import PodNetwork

@@ -12,7 +12,7 @@ from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import is_terminating
-from steersman.rules.persistent_volumes import claims_in
+from steersman.rules.volumes.persistent_volumes import claims_in
 
 log = structlog.get_logger(__name__)
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from host.membership.store_command import STEER_STORE, store_command
 from host.subprocesses import run

@@ -16,8 +16,8 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from steersman import atomic_file
-from steersman.pki import Authority, AuthorityError, write_private
+from steersman._base import atomic_file
+from steersman.server.pki import Authority, AuthorityError, write_private
 
 from host import archive
 from host.archive import BackupError

@@ -16,10 +16,12 @@ from ipaddress import ip_network
 from pathlib import Path
 
 from cryptography import x509
-from steersman import atomic_file, config, xds
+from steersman import config
+from steersman._base import atomic_file
+from steersman._client import xds
+from steersman._yaml.text import dump
 from steersman.config import Context
-from steersman.manifests.text import dump
-from steersman.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
+from steersman.server.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
 
 ADMIN = "kubernetes-admin"
 MASTERS = "system:masters"

@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from steersman import config, errors
+from steersman._base.formats import UnsupportedFormat
 from steersman.client import connect
 from steersman.config import ConfigError
-from steersman.formats import UnsupportedFormat
 
 from host import settings, startup
 from host.membership.store_members import StoreMembers

@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import replace
 
 import steersman
-from steersman import versions
+from steersman._client import versions
 from steersman.client import connect
 
 from host import settings, startup

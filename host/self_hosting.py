@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from steersman.client import Api, connect
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from host import startup
 from host.deadline import Deadline

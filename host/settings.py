@@ -19,10 +19,10 @@ from pathlib import Path
 from typing import Any
 
 import steersman
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 from steersman.config import Context
-from steersman.pki import write_private
 from steersman.server.logs import LEVELS
+from steersman.server.pki import write_private
 
 from host.machine import Machine
 from host.services import command_lines

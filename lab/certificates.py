@@ -9,9 +9,10 @@ from __future__ import annotations
 from datetime import datetime
 from pathlib import Path
 
-from steersman import config, renewal
+from steersman import config
 from steersman.config import Context
 
+from component_base.certificates import renewal
 from host.certificates import configure, control_identities, issue, node_identities, shared_keys
 from lab.layout import SERVICE_CIDR, Lab
 

@@ -12,11 +12,11 @@ from steersman.client import connect
 from steersman.config import ConfigError
 from steersman.core.v1 import Node, PersistentVolume, Pod
 from steersman.rules.conditions import is_active
-from steersman.rules.failover import OFF_TAINT
+from steersman.rules.nodes.failover import OFF_TAINT
 from steersman.rules.owners import controller_of
-from steersman.rules.persistent_volumes import claims_in, nodes_of_volume
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.pods.static_pods import MIRROR
 from steersman.rules.tolerations import tolerates
+from steersman.rules.volumes.persistent_volumes import claims_in, nodes_of_volume
 from steersman.server.tls import TLSFileError
 
 from lab.drivers.driver import Driver

@@ -13,7 +13,7 @@ import json
 import socket
 from dataclasses import replace
 
-from steersman.pki import write_private
+from steersman.server.pki import write_private
 
 from host.machine import Machine
 from host.runtime import registries

@@ -6,7 +6,7 @@ import re
 import shutil
 from pathlib import Path
 
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from host.subprocesses import CommandFailed, run
 from lab import state_file

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
 
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from lab import network
 from lab.layout import ROOT, Lab

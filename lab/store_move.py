@@ -9,7 +9,7 @@ import time
 from collections.abc import Collection
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from host.membership.store_command import store_command
 from host.progress import Progress

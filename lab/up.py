@@ -12,8 +12,9 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from steersman import atomic_file, errors
 from steersman import config as client_config
+from steersman import errors
+from steersman._base import atomic_file
 from steersman.client import Api, connect
 from steersman.clock import from_timestamp
 from steersman.controller.informer import Informer

@@ -18,14 +18,14 @@ from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.server.apiserver_addresses import ApiserverAddresses
-from steersman.server.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
 from steersman.server.flags import require_loopback
 from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
 from steersman.server.tls import OPERATORS, TLSFiles
 
+from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.certificates.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
+from component_base.metrics import MetricsServer
 from netproxy.announcer.loop import announce, announce_by_bgp
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork

@@ -16,11 +16,11 @@ from typing import Protocol, TypeVar
 
 import structlog
 from google.protobuf.message import Message
+from steersman._base.retry import Backoff
 from steersman.clock import Clock
 from steersman.controller.informer import SharedObjects
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.retry import Backoff
 
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy

@@ -8,7 +8,7 @@ from steersman.server import flags, logs
 from steersman.server.imports import without_collector
 from steersman.server.run import StartError, run
 
-from nodeagent.command_line import agent_config, parser
+from nodeagent.flags import agent_config, parser
 
 
 def main() -> None:

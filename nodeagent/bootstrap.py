@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import IO
 
 import structlog
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 from steersman.client import Api, connect
 from steersman.clock import Clock, RealClock
 from steersman.config import ConfigError, Context, load
@@ -21,25 +21,25 @@ from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.nodeagent.v1.usage_pb2 import PodUsage
-from steersman.server import apiserver_addresses
-from steersman.server.apiserver_addresses import ApiserverAddresses
 from steersman.server.authorization import RestrictedHandler
-from steersman.server.certificate_manager import (
+from steersman.server.flags import split_host_port
+from steersman.server.grpc_server import GrpcServer
+from steersman.server.run import StartError
+from steersman.server.tls import CallerRule, TLSFiles
+from steersman.streams.heartbeats import HeartbeatStream
+
+from component_base import apiserver_addresses
+from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.certificates.certificate_manager import (
     KUBELET_CLIENT,
     KUBELET_SERVING,
     CertificateManager,
     identity_file,
     renewing,
 )
-from steersman.server.flags import split_host_port
-from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
-from steersman.server.run import StartError
-from steersman.server.tls import CallerRule, TLSFiles
-from steersman.streams.heartbeats import HeartbeatStream
-
+from component_base.metrics import MetricsServer
 from nodeagent.config import AgentConfig
 from nodeagent.container_files import ContainerFileThreads
 from nodeagent.cri.channel import RuntimeChannel

@@ -6,6 +6,7 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
+from steersman.controller import election_flags
 from steersman.server import flags, logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
@@ -47,7 +48,7 @@ def make_parser() -> argparse.ArgumentParser:
         metavar="NUMBER",
         help="seed for the random choice among equally good nodes; the same seed and events give the same decisions",
     )
-    flags.add_election_flags(parser)
+    election_flags.add(parser)
     return parser
 
 
@@ -68,7 +69,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         bind_address=given.bind_address,
         metrics_address=given.metrics_address,
         tls=flags.serving_tls(given),
-        election=flags.election(given),
+        election=election_flags.election(given),
         socket=given.socket,
     )
     run(lambda stop: bootstrap.serve(settings, stop))

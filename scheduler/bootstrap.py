@@ -19,10 +19,10 @@ from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.server.flags import require_loopback
 from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
 from steersman.server.tls import OPERATORS, TLSFiles
 
+from component_base.metrics import MetricsServer
 from scheduler.binding.binder import Binder
 from scheduler.binding.extender_client import ExtenderClient
 from scheduler.binding.failure_handler import FailureHandler

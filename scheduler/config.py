@@ -25,8 +25,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from steersman.core.v1 import NodeAffinity as NodeAffinityMessage
-from steersman.manifests import codec
-from steersman.rules.node_affinity import node_term
+from steersman.messages import codec
+from steersman.rules.pods.node_affinity import node_term
 
 from scheduler.core.framework import Profile
 from scheduler.model.extender import ExtenderSpec

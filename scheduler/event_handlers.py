@@ -6,12 +6,12 @@ import asyncio
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from steersman import selectors
 from steersman.apps.v1 import ReplicaSet
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.informer import Informer
-from steersman.selectors import SelectorError
+from steersman.rules import selectors
+from steersman.rules.selectors import SelectorError
 
 from scheduler.core.cluster_events import ClusterEvents
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import structlog
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 from steersman.server.run import StartError
 
 from scheduler import config

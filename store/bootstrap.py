@@ -16,12 +16,12 @@ import structlog
 from etcd.log_pb2 import Identity, MemberAttributes
 from etcd.rpc_pb2 import Member
 from prometheus_client import CollectorRegistry
-from steersman.formats import UnsupportedFormat
+from steersman._base.formats import UnsupportedFormat
 from steersman.server.grpc_server import GrpcServer
-from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
 from steersman.server.tls import TLSFiles, client_context
 
+from component_base.metrics import MetricsServer
 from store import membership as membership
 from store.config import Certificates, MemberURL, StoreConfig, StoreConfigError
 from store.data_dir import DataDir, DataDirInUse, Recovery

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from etcd.log_pb2 import Identity, SnapshotHead
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from store.membership import Members
 from store.raft.log.fsync import DataCorrupt

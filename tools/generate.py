@@ -233,7 +233,7 @@ def write_clients() -> None:
     (SDK / "steersman" / "_api_attributes.py").write_text(
         f"{BANNER}\nfrom __future__ import annotations\n\nfrom typing import TYPE_CHECKING, Any, cast\n\n"
         "from steersman import kinds\n\nif TYPE_CHECKING:\n"
-        "    from steersman.namespaces import NamespaceClient\n"
+        "    from steersman._client.namespaces import NamespaceClient\n"
         "    from steersman.pods import PodClient\n    from steersman.resource import ResourceClient\n"
         + messages
         + attributes

@@ -13,7 +13,7 @@ from pathlib import Path
 # Classes by module.
 CLASSES = {
     "steersman.resource": ["ResourceClient"],
-    "steersman.namespaces": ["NamespaceClient"],
+    "steersman._client.namespaces": ["NamespaceClient"],
     "steersman.pods": ["PodClient"],
     "steersman.streams.bindings": ["Bindings"],
     "steersman.streams.process": ["Process"],

@@ -14,7 +14,7 @@ import subprocess
 from datetime import UTC, datetime
 from pathlib import Path
 
-# Machines of one cluster may differ by one minor version; see `steersman.versions`.
+# Machines of one cluster may differ by one minor version; see `steersman._client.versions`.
 SERIES = "0.2"
 VARIABLE = "STEERSMAN_VERSION"
 ROOT = Path(__file__).resolve().parent.parent

@@ -12,8 +12,6 @@ from steersman.client import connect
 from steersman.clock import RealClock
 from steersman.config import ConfigError, load
 from steersman.controller.informer import Informer
-from steersman.server.apiserver_addresses import ApiserverAddresses
-from steersman.server.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
 from steersman.server.run import StartError
 
 from addons.dns import interface, resolv_conf
@@ -22,6 +20,8 @@ from addons.dns.records import ClusterRecords
 from addons.dns.resolver import Resolver
 from addons.dns.server import DnsServer
 from addons.dns.zone import Zone
+from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.certificates.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
 
 log = structlog.get_logger(__name__)
 

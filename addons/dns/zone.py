@@ -17,7 +17,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.services.endpoints import takes_requests
 
 TTL_S = 5
 A, CNAME, SOA, PTR, TXT, AAAA, SRV = 1, 5, 6, 12, 16, 28, 33

@@ -13,7 +13,7 @@ from http.client import HTTPResponse
 from pathlib import Path
 
 import structlog
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 CHUNK_BYTES = 1 << 20
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashlib import sha256
 from pathlib import Path
 
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from addons.image_cache import references
 from addons.image_cache.blobs import Blob, BlobCache

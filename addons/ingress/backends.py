@@ -9,12 +9,12 @@ from steersman.clock import Clock
 from steersman.controller.informer import Informer, Key, key_of
 from steersman.core.v1 import Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.pod_identity import ACCOUNTS
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.services.endpoints import takes_requests
 from steersman.rules.validation.networking.addresses import reachable
-from steersman.server import apiserver_addresses
 
 from addons.ingress.routes import Backend
+from component_base import apiserver_addresses
+from component_base.certificates.pod_identity import ACCOUNTS
 
 SERVICE_LABEL = "kubernetes.io/service-name"
 # The Service of the type LoadBalancer that the addon has where load balancers can reach the controllers.

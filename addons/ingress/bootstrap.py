@@ -14,9 +14,7 @@ from steersman.clock import Clock, RealClock
 from steersman.config import ConfigError, load
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer
-from steersman.server.apiserver_addresses import ApiserverAddresses
 from steersman.server.grpc_server import BindError, GrpcServer
-from steersman.server.metrics import MetricsServer
 from steersman.server.run import StartError
 from steersman.server.tls import TLSFileError, TLSFiles
 
@@ -31,6 +29,8 @@ from addons.ingress.xds import service
 from addons.ingress.xds.cache import ResourceCache
 from addons.ingress.xds.callers import authenticator
 from addons.ingress.xds.registration import Registration
+from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.metrics import MetricsServer
 
 log = structlog.get_logger(__name__)
 

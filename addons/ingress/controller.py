@@ -15,7 +15,7 @@ from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer, Key
 from steersman.networking.v1 import Ingress, IngressClass
-from steersman.rules import kube_api
+from steersman.rules.services import kube_api
 
 from addons.ingress.acme.certificate_requests import CERT_MANAGER, Requests, requests_of, without_acme
 from addons.ingress.backends import Backends

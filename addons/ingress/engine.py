@@ -15,9 +15,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.clock import Clock
-from steersman.pki import Authority, key_pem
-from steersman.retry import Backoff
+from steersman.server.pki import Authority, key_pem
 from typing_extensions import override
 
 from addons.ingress import nginx_config

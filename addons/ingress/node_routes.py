@@ -8,7 +8,7 @@ from ipaddress import ip_address, ip_network
 
 import structlog
 from steersman.core.v1 import Node
-from steersman.rules.round_trips import POD_ROUTES
+from steersman.rules.nodes.round_trips import POD_ROUTES
 
 log = structlog.get_logger(__name__)
 

@@ -6,7 +6,7 @@ assertions, and nginx gives up a match after a fixed number of steps.
 
 from __future__ import annotations
 
-from steersman.patterns import compile_pattern
+from steersman.rules.patterns import compile_pattern
 
 CHARACTERS_MAX, PROGRAM_MAX = 500, 2000
 # A fifth of a millisecond.

@@ -13,7 +13,7 @@ from typing import Any
 
 import structlog
 from aiohttp import web
-from steersman import transport
+from steersman._base import transport
 from steersman.client import Api, connect, open_channel
 from steersman.config import ConfigError, load
 from steersman.server.flags import split_host_port

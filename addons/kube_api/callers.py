@@ -17,9 +17,9 @@ from typing import Protocol
 
 import grpc
 from steersman import errors
+from steersman._base.transport import Channel
 from steersman.authentication.v1 import SelfSubjectReview
 from steersman.client import Metadata
-from steersman.transport import Channel
 
 from addons.kube_api.encoding.status import BadRequest
 

@@ -15,7 +15,7 @@ import grpc
 from csi import csi_pb2, registration_pb2
 from google.protobuf.message import Message
 from steersman import errors
-from steersman.log import get_logger
+from steersman._base.log import get_logger
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.service_handler import handler_of
 

@@ -13,12 +13,12 @@ import csi
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import Int64Value
 from steersman.errors import AlreadyExists, Conflict, Exhausted, FailedPrecondition, Invalid
-from steersman.server import mounts
 
 from addons.local_volumes import file_systems, loop_devices, requests
 from addons.local_volumes.file_systems import BLOCK, EXT4_BYTES_MIN
 from addons.local_volumes.pool import Pool
 from addons.local_volumes.records import Record, clone, id_of, is_id
+from component_base import mounts
 
 T = TypeVar("T")
 

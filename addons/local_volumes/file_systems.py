@@ -7,9 +7,8 @@ import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
-from steersman.server import mounts
-
 from addons.local_volumes.loop_devices import SECTOR_BYTES, LoopDevice
+from component_base import mounts
 
 MIB = 1024 * 1024
 XFS, EXT4, BLOCK = "xfs", "ext4", "block"

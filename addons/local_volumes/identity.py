@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import csi
 from google.protobuf.wrappers_pb2 import BoolValue
-from steersman.log import get_logger
+from steersman._base.log import get_logger
 
 log = get_logger(__name__)
 

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import csi
 from steersman.errors import FailedPrecondition, Invalid, NotFound
-from steersman.server import mounts
 
 from addons.local_volumes import file_systems, loop_devices, requests
 from addons.local_volumes.controller import TOPOLOGY
@@ -20,6 +19,7 @@ from addons.local_volumes.file_systems import BLOCK
 from addons.local_volumes.loop_devices import LoopDevice
 from addons.local_volumes.pool import BLOCK_DEVICES, Pool
 from addons.local_volumes.records import Record
+from component_base import mounts
 
 _RPC = csi.NodeServiceCapability.RPC
 _CAPABILITIES = (

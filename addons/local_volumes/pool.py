@@ -12,13 +12,13 @@ from hashlib import sha256
 from pathlib import Path
 from typing import IO
 
-from steersman import atomic_file, formats
-from steersman.log import get_logger
-from steersman.server import mounts
+from steersman._base import atomic_file, formats
+from steersman._base.log import get_logger
 
 from addons.local_volumes import file_systems, loop_devices
 from addons.local_volumes.file_systems import MIB, XFS, FileSystemError
 from addons.local_volumes.records import Records
+from component_base import mounts
 
 log = get_logger(__name__)
 

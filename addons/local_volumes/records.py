@@ -11,8 +11,8 @@ from dataclasses import asdict, dataclass, replace
 from hashlib import sha256
 from pathlib import Path
 
-from steersman import atomic_file
-from steersman.log import get_logger
+from steersman._base import atomic_file
+from steersman._base.log import get_logger
 
 log = get_logger(__name__)
 

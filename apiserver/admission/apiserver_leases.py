@@ -6,7 +6,7 @@ kube-system.
 
 from __future__ import annotations
 
-from steersman.rules.heartbeats import is_apiserver_lease
+from steersman.rules.nodes.heartbeats import is_apiserver_lease
 from typing_extensions import override
 
 from apiserver import errors

@@ -8,8 +8,8 @@ from typing import Any
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from steersman.custom_resources.kind import readable_kind
 from steersman.errors import FieldViolation
-from steersman.rules.custom_resources.proto_file import retyped_fields
-from steersman.rules.custom_resources.status_files import files_of
+from steersman.rules.crd_descriptors.proto_file import retyped_fields
+from steersman.rules.crd_descriptors.status_files import files_of
 from typing_extensions import override
 
 from apiserver import errors

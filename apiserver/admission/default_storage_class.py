@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from steersman.rules.persistent_volumes import default_class
+from steersman.rules.volumes.persistent_volumes import default_class
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from typing_extensions import override
 

@@ -16,7 +16,7 @@ from apiserver.authz.authorizer import Authorizer
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.cel.functions.authorizer import AccessQuestion
+    from steersman.rules.cel.functions.authorizer import AccessQuestion
 
 OPERATIONS = {
     CREATE: requests.CREATE,

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 
 from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver.apply import fieldset
 from apiserver.apply.fieldset import Field, FieldSet

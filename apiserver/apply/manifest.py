@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 
 from google.protobuf.message import Message
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver.apply import schema as schemas
 from apiserver.apply.fieldset import KEY_DEFAULTS, FieldSet

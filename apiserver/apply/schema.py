@@ -8,7 +8,7 @@ from functools import cache, cached_property
 from typing import Any, TypeAlias, cast
 
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import annotations_pb2
 
 # A value in Kubernetes' JSON form.

@@ -7,7 +7,7 @@ from enum import IntEnum
 from pathlib import Path
 from typing import Any
 
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
 from apiserver.authn.user import User
 from apiserver.authz.attributes import Attributes

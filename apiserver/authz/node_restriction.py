@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, NoReturn
 
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.pods.static_pods import MIRROR
 
 from apiserver import errors
 from apiserver.authn.user import User

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from steersman.selectors import Selector, SelectorError, of_message
+from steersman.rules.selectors import Selector, SelectorError, of_message
 
 from apiserver.authn.user import User
 from apiserver.authz import rules

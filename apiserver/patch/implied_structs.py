@@ -6,7 +6,7 @@ JSON patches that were written for Kubernetes add members to them without adding
 from __future__ import annotations
 
 from google.protobuf.descriptor import Descriptor
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver.apply.schema import Document, Json
 

@@ -12,7 +12,7 @@ import jsonpointer
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.errors import FieldViolation
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import JSON_PATCH, MERGE_PATCH, PatchType
 
 from apiserver import errors

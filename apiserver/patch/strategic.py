@@ -14,7 +14,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver import errors
 from apiserver.apply import list_order

@@ -10,7 +10,7 @@ import ipaddress
 import random
 from typing import Any
 
-from steersman.rules.ip_families import family_of
+from steersman.rules.services.ip_families import family_of
 
 from apiserver import errors
 from apiserver.config import ServiceRange

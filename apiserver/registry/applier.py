@@ -6,9 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import WriteOptions
-from steersman.rules.custom_resources import paths
+from steersman.rules.crd_schema import paths
 
 from apiserver import errors
 from apiserver.apply import fieldset, managers, manifest

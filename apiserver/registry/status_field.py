@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from steersman.manifests import codec
+from steersman.messages import codec
 
 _NAME = "status"
 

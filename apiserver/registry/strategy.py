@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from steersman.errors import FieldViolation
-from steersman.rules.ip_families import IPV4
+from steersman.rules.services.ip_families import IPV4
 
 
 @dataclass(frozen=True)

@@ -6,9 +6,9 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import grpc
+from steersman._base.running_time import RunningTimeout
 from steersman.core.v1.node_pb2 import NodeHeartbeatRequest, NodeHeartbeatResponse
-from steersman.rules.heartbeats import INTERVAL_MAX_S, INTERVAL_S, MISSING_MAX
-from steersman.running_time import RunningTimeout
+from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S, INTERVAL_S, MISSING_MAX
 
 from apiserver import errors
 from apiserver.apiserver_lease import ApiserverLease

@@ -8,20 +8,20 @@ from dataclasses import dataclass
 from typing import Any
 
 import grpc
-from steersman import selectors
 from steersman.metrics.v1 import node_metrics_pb2, pod_metrics_pb2
 from steersman.metrics.v1.node_metrics_pb2 import ListNodeMetricsRequest, NodeMetrics, NodeMetricsList
 from steersman.metrics.v1.pod_metrics_pb2 import ListPodMetricsRequest, PodMetrics, PodMetricsList
 from steersman.metrics.v1.unanswered_pb2 import Unanswered
-from steersman.node_channels import NodeChannel, address_of
 from steersman.nodeagent.v1.usage_pb2 import ContainerUsage, GetUsageRequest, NodeUsage, Usage
-from steersman.rules.static_pods import uid_on_node
+from steersman.rules import selectors
+from steersman.rules.pods.static_pods import uid_on_node
 
 from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.watchcache.watcher import WatchSelector
+from component_base.node_channels import NodeChannel, address_of
 
 PODS: str = pod_metrics_pb2.DESCRIPTOR.services_by_name["Pods"].full_name
 NODES: str = node_metrics_pb2.DESCRIPTOR.services_by_name["Nodes"].full_name

@@ -10,7 +10,7 @@ from typing import Any
 
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.certificates.v1 import CertificateSigningRequest
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import IGNORE, STRICT, PatchRequest
 from steersman.rules.defaults.pod import pod as fill_in
 

@@ -8,7 +8,6 @@ from typing import Any
 
 import grpc
 from grpcwire.server.method import Batch
-from steersman import selectors
 from steersman.errors import WARNING_KEY
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.requests_pb2 import (
@@ -19,6 +18,7 @@ from steersman.meta.v1.requests_pb2 import (
     PatchRequest,
     WatchRequest,
 )
+from steersman.rules import selectors
 
 from apiserver import errors
 from apiserver.authn.user import User

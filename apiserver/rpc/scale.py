@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import grpc
-from steersman import selectors
 from steersman.autoscaling.v1.scale_pb2 import Scale, ScaleWriteRequest
 from steersman.errors import WARNING_KEY
 from steersman.meta.v1.requests_pb2 import GetRequest, ScaleRequest
-from steersman.rules.custom_resources import paths
+from steersman.rules import selectors
+from steersman.rules.crd_schema import paths
 
 from apiserver import errors
 from apiserver.authn.user import User

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from steersman.pod_identity import SIGNER, TRUST_BUNDLE
 from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
 from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
 from steersman.rbac.v1.rule_pb2 import PolicyRule
+
+from component_base.certificates.pod_identity import SIGNER, TRUST_BUNDLE
 
 LABEL = ("kubernetes.io/bootstrapping", "rbac-defaults")
 AUTOUPDATE = "rbac.authorization.kubernetes.io/autoupdate"

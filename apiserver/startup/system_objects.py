@@ -9,7 +9,7 @@ from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.meta.v1.requests_pb2 import WriteOptions
-from steersman.rules.ip_families import family_of
+from steersman.rules.services.ip_families import family_of
 from steersman.rules.validation.limits import SYSTEM_PRIORITIES
 from steersman.scheduling.v1.priority_class_pb2 import PriorityClass
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver

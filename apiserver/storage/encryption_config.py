@@ -12,7 +12,7 @@ from typing import Any
 
 import structlog
 from steersman import kinds
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
 from apiserver import errors
 from apiserver.storage.encryption import EncryptedStorage, Keyring

@@ -13,10 +13,10 @@ from typing import Any, NoReturn
 
 import grpc
 from etcd import kv_pb2, rpc_pb2
-from steersman.retry import Backoff
-from steersman.running_time import RunningTimeout
+from steersman._base.retry import Backoff
+from steersman._base.running_time import RunningTimeout
+from steersman._base.transport import Channel, ChannelOptions, open_channel
 from steersman.server.tls import client_context
-from steersman.transport import Channel, ChannelOptions, open_channel
 from typing_extensions import override
 
 from apiserver import errors

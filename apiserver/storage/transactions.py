@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, cast
 import grpc
 from etcd.rpc_pb2 import TxnRequest, TxnResponse
 from etcd.transactions_pb2 import TransactionGroup, TransactionResult, TransactionResults
-from steersman.transport import Channel
+from steersman._base.transport import Channel
 
 GROUP_MAX, GROUP_BYTES_MAX = 64, 512 * 1024
 # A group waits no longer than its most urgent transaction, so one that has less time left goes alone.

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from steersman import kinds
 from steersman.kinds import Kind
-from steersman.rules.ip_families import IPV4
+from steersman.rules.services.ip_families import IPV4
 
 from apiserver.registry.strategy import Strategy
 

@@ -7,8 +7,8 @@ from typing import Any
 from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import workload as defaulting
-from steersman.rules.revisions import REVISION
 from steersman.rules.validation.workloads import workload as validation
+from steersman.rules.workloads.revisions import REVISION
 from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy

@@ -9,8 +9,8 @@ from typing import Any, ClassVar
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import pod as defaulting
-from steersman.rules.ip_families import IPV4
-from steersman.rules.qos import qos_class
+from steersman.rules.pods.qos import qos_class
+from steersman.rules.services.ip_families import IPV4
 from steersman.rules.validation.pods import pod as validation
 from typing_extensions import override
 

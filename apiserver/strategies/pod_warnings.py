@@ -7,7 +7,7 @@ from functools import cache
 from typing import Any
 
 from google.protobuf.message import Message
-from steersman.manifests.codec import is_map
+from steersman.messages.codec import is_map
 
 _LINUX = "every node runs Linux"
 _FILE_OWNER = "the files belong to root"

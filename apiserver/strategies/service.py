@@ -6,8 +6,8 @@ from typing import Any, ClassVar
 
 from steersman.core.v1.service_pb2 import Service
 from steersman.errors import FieldViolation
-from steersman.rules import ip_families
 from steersman.rules.defaults import service as defaulting
+from steersman.rules.services import ip_families
 from steersman.rules.validation import names
 from steersman.rules.validation.networking import service as validation
 from typing_extensions import override

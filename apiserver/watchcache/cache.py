@@ -9,7 +9,7 @@ from typing import Any
 
 import structlog
 from google.protobuf.message import DecodeError
-from steersman.retry import Backoff
+from steersman._base.retry import Backoff
 
 from apiserver import errors
 from apiserver.storage.interface import Compacted, Storage, StorageEvent, Stored

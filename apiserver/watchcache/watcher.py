@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from steersman.meta.v1.requests_pb2 import ADDED, DELETED, MODIFIED
-from steersman.selectors import EVERYTHING, Selector
+from steersman.rules.selectors import EVERYTHING, Selector
 
 from apiserver import errors
 from apiserver.watchcache import encoding

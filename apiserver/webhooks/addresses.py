@@ -16,14 +16,14 @@ from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import PodPortForwardRequest, PodPortForwardResponse, PodPortForwardStart
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
-from steersman.node_channels import NodeChannel, address_of
-from steersman.rules.endpoints import takes_requests
-from steersman.selectors import of_map
+from steersman.rules.selectors import of_map
+from steersman.rules.services.endpoints import takes_requests
 from steersman.streams.connection import Connection, Forward
 from steersman.streams.duplex import Duplex
 
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
+from component_base.node_channels import NodeChannel, address_of
 
 _PORT_FORWARD = "/steersman.nodeagent.v1.Streams/PortForward"
 _SERVICE_LABEL = "kubernetes.io/service-name"

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 
 import grpc
 from google.protobuf.message import Message
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.server.tls import TLSFileError, client_context
-from steersman.transport import ChannelOptions, open_channel
 
 from apiserver import http_client
 from apiserver.webhooks.addresses import NoServer, Server, ServerFinder

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer import discovery
 from steer.interrupts import raise_on_interrupt
 from steer.main import COMMANDS, GROUP, OTHERS, SECTIONS
+from steer.selection import discovery
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -106,7 +106,7 @@ class LazyGroup(click.Group):
             return command
         if name not in OTHERS:
             # Scanning all installed entry points is slow, and most unknown names are typing errors.
-            from steer.suggestions import closest
+            from steer.selection.suggestions import closest
 
             if closest(name, self.list_commands(click.get_current_context())) is not None:
                 return None
@@ -121,7 +121,7 @@ class LazyGroup(click.Group):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Accept short flags as kubectl writes them: `-n=shop`."""
-        from steer.args.kubectl_flags import to_click_flags
+        from steer.flags.kubectl_flags import to_click_flags
 
         return super().parse_args(ctx, to_click_flags(self.params, args))
 
@@ -137,7 +137,7 @@ class LazyGroup(click.Group):
                     "./install.sh in a clone of Steersman installs it (docs/client-install.md has other ways)",
                     ctx,
                 )
-            from steer.suggestions import did_you_mean
+            from steer.selection.suggestions import did_you_mean
 
             words = did_you_mean(name, self.list_commands(ctx)) or "; see steer --help"
             raise click.UsageError(f"unknown command {name!r}{words}", ctx)

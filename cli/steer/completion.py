@@ -170,7 +170,7 @@ def releases(ctx: click.Context, param: click.Parameter, incomplete: str) -> lis
     """Complete releases of charts."""
 
     async def work(api: Api) -> list[str]:
-        from steer.packages import release_history
+        from steer.helm import release_history
 
         return [release.name for release in await release_history.newest(api, api.namespace)]
 
@@ -184,7 +184,7 @@ def containers(ctx: click.Context, param: click.Parameter, incomplete: str) -> l
     pod = (given if isinstance(given, str) else given[0] if given else "").removeprefix("pod/").removeprefix("pods/")
 
     async def work(api: Api) -> list[str]:
-        from steer.args import pods
+        from steer.selection import pods
 
         return pods.container_names(await api.pods.get(pod, namespace=api.namespace))
 

@@ -117,14 +117,14 @@ def describe_error(error: BaseException) -> tuple[list[str], int]:
     """Return the lines to print for an exception, and the exit code."""
     # Imported here, because a command that succeeds needs none of them.
     import click
+    from steersman._base.formats import UnsupportedFormat
+    from steersman._base.transport import UnknownTransportError
     from steersman.config import ConfigError
     from steersman.errors import ApiError
-    from steersman.formats import UnsupportedFormat
     from steersman.kinds import UnknownKindError
     from steersman.manifests.files import ManifestError
-    from steersman.selectors import SelectorError
+    from steersman.rules.selectors import SelectorError
     from steersman.server.tls import TLSFileError
-    from steersman.transport import UnknownTransportError
 
     if isinstance(error, ApiError):
         message, code = describe_api_error(error)
@@ -166,7 +166,7 @@ def unknown_kind(name: str) -> str:
     """Return the error message for an unknown kind, with the closest match."""
     from steersman import kinds
 
-    from steer.suggestions import did_you_mean
+    from steer.selection.suggestions import did_you_mean
 
     known = [word for kind in kinds.every() for word in (kind.plural, kind.singular, kind.qualified_plural)]
     if kinds.discovery_failure():

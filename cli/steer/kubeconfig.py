@@ -11,7 +11,7 @@ from steersman import config
 from steersman.config import ConfigError
 
 from steer.errors import USAGE, CommandError
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 # Redacted unless --raw is given.
 SECRETS = ("token", "client-key-data")
@@ -24,7 +24,7 @@ def read(path: Path, *, may_be_new: bool = False) -> dict[str, Any]:
     Raises:
         ConfigError: the file is missing or invalid.
     """
-    from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load_file
+    from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
     if may_be_new and not path.exists():
         return {"contexts": {}}

@@ -7,7 +7,7 @@ from typing import Any
 
 from cryptography import x509
 from cryptography.x509.oid import NameOID
-from steersman.rules.reserved_names import is_reserved
+from steersman.rules.nodes.reserved_names import is_reserved
 
 KUBELET_CLIENT = "kubernetes.io/kube-apiserver-client-kubelet"
 KUBELET_SERVING = "kubernetes.io/kubelet-serving"

@@ -6,10 +6,11 @@ from datetime import datetime
 from pathlib import Path
 
 import structlog
-from steersman import renewal
 from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
 from steersman.core.v1.namespace_pb2 import Namespace
+
+from component_base.certificates import renewal
 
 log = structlog.get_logger(__name__)
 

@@ -6,6 +6,7 @@ import argparse
 import asyncio
 from functools import partial
 
+from steersman.controller import election_flags
 from steersman.server import flags, logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
@@ -51,7 +52,7 @@ def parser() -> argparse.ArgumentParser:
         metavar="S",
         help="seconds between requests for the machines of all other nodes, and between lists of the routes",
     )
-    flags.add_election_flags(result)
+    election_flags.add(result)
     return result
 
 

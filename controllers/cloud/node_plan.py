@@ -7,9 +7,9 @@ from datetime import datetime
 from steersman.clock import to_timestamp
 from steersman.cloud.v1.cloud_provider_pb2 import INSTANCE_STATE_RUNNING, INSTANCE_STATE_SHUT_DOWN, Instance
 from steersman.core.v1.node_pb2 import Node, NodeAddress, Taint
-from steersman.rules import cloud
 from steersman.rules.conditions import is_ready
-from steersman.rules.failover import OUT_OF_SERVICE
+from steersman.rules.nodes import cloud
+from steersman.rules.nodes.failover import OUT_OF_SERVICE
 from steersman.rules.tolerations import UNINITIALIZED
 
 from controllers.node.zones import REGION, ZONE

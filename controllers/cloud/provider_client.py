@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TypeVar
 
 from google.protobuf.message import Message
+from steersman._base.transport import Channel
 from steersman.cloud.v1.cloud_provider_pb2 import (
     CreateRouteRequest,
     DeleteLoadBalancerRequest,
@@ -24,7 +25,6 @@ from steersman.cloud_provider import SERVICE, CloudProvider
 from steersman.controller.informer import Key
 from steersman.controller.workqueue import WorkQueue
 from steersman.core.v1.service_pb2 import LoadBalancerStatus
-from steersman.transport import Channel
 from typing_extensions import override
 
 from controllers.provider_channel import call

@@ -8,8 +8,8 @@ from datetime import datetime
 
 from steersman.clock import to_timestamp
 from steersman.core.v1.node_pb2 import Node, NodeCondition
-from steersman.rules.cloud import NO_ROUTE
 from steersman.rules.conditions import condition
+from steersman.rules.nodes.cloud import NO_ROUTE
 
 NETWORK_UNAVAILABLE = "NetworkUnavailable"
 

@@ -10,9 +10,9 @@ from steersman.controller import finalizers
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
-from steersman.rules.cloud import LOAD_BALANCER_FINALIZER
 from steersman.rules.conditions import is_ready, is_terminating
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.nodes.cloud import LOAD_BALANCER_FINALIZER
+from steersman.rules.services.endpoints import takes_requests
 
 from controllers.cloud.node_plan import is_initialized
 

@@ -16,10 +16,10 @@ from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Concerned, Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
-from steersman.node_channels import NodeChannel
-from steersman.rules.csi_volumes import volume_capability, with_sidecars
+from steersman.rules.volumes.csi_volumes import volume_capability, with_sidecars
 from steersman.storage.v1.csi_node_pb2 import CSINode
 
+from component_base.node_channels import NodeChannel
 from controllers.csi.driver_node import DriverNode, driver_node, is_reachable, pick
 
 M = TypeVar("M", bound=Message)

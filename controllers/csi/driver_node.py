@@ -6,9 +6,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from steersman.node_channels import address_of
 from steersman.rules.conditions import is_ready
-from steersman.rules.node_affinity import NAME_FIELD, NodeTerm, node_term
+from steersman.rules.pods.node_affinity import NAME_FIELD, NodeTerm, node_term
+
+from component_base.node_channels import address_of
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from steersman.apps.v1.daemon_set_pb2 import DaemonSet
 from steersman.core.v1.node_pb2 import Node, Taint
 from steersman.core.v1.pod_pb2 import Pod, PodSpec
 from steersman.core.v1.scheduling_pb2 import Toleration
-from steersman.rules.node_affinity import NAME_FIELD, NodeFilter
+from steersman.rules.pods.node_affinity import NAME_FIELD, NodeFilter
 from steersman.rules.tolerations import tolerates
 
 from controllers.ownership.template import pod_from

@@ -18,7 +18,7 @@ from typing import Any
 
 from steersman.apps.v1.daemon_set_pb2 import DaemonSet, DaemonSetStatus
 from steersman.rules.conditions import FINISHED, is_available, is_ready, seconds_until_available
-from steersman.rules.int_or_string import scaled_value
+from steersman.rules.workloads.int_or_string import scaled_value
 
 from controllers.daemon_set.placement import Placement, node_of
 from controllers.ownership.revisions import REVISION_LABEL

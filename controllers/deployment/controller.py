@@ -10,7 +10,7 @@ from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.controller.status import write_status
 from steersman.rules.owners import controller_of
-from steersman.rules.revisions import REVISION
+from steersman.rules.workloads.revisions import REVISION
 
 from controllers.deployment import plan as planning
 from controllers.deployment.plan import CreateReplicaSet, DeleteReplicaSet, UpdateReplicaSet

@@ -11,8 +11,8 @@ from steersman.apps.v1.deployment_pb2 import Deployment, DeploymentCondition, De
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.clock import from_timestamp, to_timestamp
 from steersman.rules.conditions import condition
-from steersman.rules.int_or_string import scaled_value
-from steersman.rules.revisions import HISTORY, REVISION, revision_of
+from steersman.rules.workloads.int_or_string import scaled_value
+from steersman.rules.workloads.revisions import HISTORY, REVISION, revision_of
 
 from controllers.deployment.template import HASH_LABEL, equal_ignoring_defaults, equal_ignoring_hash, without_hash
 from controllers.ownership.template import hash_of, named_by_hash

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from steersman.rules.templates import is_stored_form
+from steersman.rules.workloads.templates import is_stored_form
 
 HASH_LABEL = "pod-template-hash"
 

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from steersman import selectors
 from steersman.clock import from_timestamp, to_timestamp
 from steersman.policy.v1.pod_disruption_budget_pb2 import PodDisruptionBudget, PodDisruptionBudgetStatus
+from steersman.rules import selectors
 from steersman.rules.conditions import FINISHED, condition, is_ready, set_condition
-from steersman.rules.int_or_string import scaled_value
+from steersman.rules.workloads.int_or_string import scaled_value
 
 DISRUPTION_ALLOWED, DISRUPTION_TARGET = "DisruptionAllowed", "DisruptionTarget"
 SUFFICIENT, INSUFFICIENT, SYNC_FAILED = "SufficientPods", "InsufficientPods", "SyncFailed"

@@ -8,7 +8,7 @@ from steersman.core.v1.references_pb2 import ObjectReference
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint
 from steersman.rules.conditions import is_ready
-from steersman.rules.ip_families import family_of
+from steersman.rules.services.ip_families import family_of
 
 from controllers.endpoint_slice.distribution import Ports
 

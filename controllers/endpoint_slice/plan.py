@@ -8,11 +8,11 @@ from typing import Any
 
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
-from steersman.pod_identity import ACCOUNTS, uses_mtls
 from steersman.rules.conditions import FINISHED
-from steersman.rules.ip_families import IPV4
 from steersman.rules.owners import owned_by
+from steersman.rules.services.ip_families import IPV4
 
+from component_base.certificates.pod_identity import ACCOUNTS, uses_mtls
 from controllers.endpoint_slice.distribution import (
     MANAGED_BY_LABEL,
     SERVICE_LABEL,

@@ -8,8 +8,8 @@ from typing import Any
 from steersman.core.v1.endpoints_pb2 import Endpoints
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
-from steersman.rules.ip_families import FAMILIES, family_of
 from steersman.rules.owners import owned_by
+from steersman.rules.services.ip_families import FAMILIES, family_of
 
 from controllers.endpoint_slice.distribution import MANAGED_BY_LABEL, SERVICE_LABEL, Action, Ports, distribute
 from controllers.endpoints import plan as endpoints_plan

@@ -8,7 +8,7 @@ from typing import Any
 from steersman.core.v1.endpoints_pb2 import EndpointAddress, Endpoints, EndpointSubset
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.services.endpoints import takes_requests
 
 MANAGED_BY_LABEL, MANAGED_BY = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
 HEADLESS_LABEL = "service.kubernetes.io/headless"

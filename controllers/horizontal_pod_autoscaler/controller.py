@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from steersman import errors, kinds, selectors
+from steersman import errors, kinds
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import (
     HorizontalPodAutoscaler,
@@ -17,6 +17,7 @@ from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.controller.status import write_status
 from steersman.core.v1.pod_pb2 import Pod
+from steersman.rules import selectors
 
 from controllers.horizontal_pod_autoscaler import plan as planning
 from controllers.horizontal_pod_autoscaler.behavior import ScalingHistory

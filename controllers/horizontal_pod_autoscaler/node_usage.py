@@ -12,7 +12,7 @@ from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import MetricSpec
 from steersman.client import Api
 from steersman.clock import from_timestamp
 from steersman.metrics.v1.pod_metrics_pb2 import ListPodMetricsRequest, PodMetrics, PodMetricsList
-from steersman.rules.autoscaling import part_of
+from steersman.rules.workloads.autoscaling import part_of
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading, Sample
 

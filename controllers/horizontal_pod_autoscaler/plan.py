@@ -18,9 +18,9 @@ from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import (
     MetricStatus,
 )
 from steersman.clock import to_timestamp
-from steersman.rules.autoscaling import name_of, part_of
 from steersman.rules.conditions import set_condition
 from steersman.rules.defaults.autoscaling import fill_behavior
+from steersman.rules.workloads.autoscaling import name_of, part_of
 
 from controllers.horizontal_pod_autoscaler.behavior import ScalingHistory, limit, stabilize
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading

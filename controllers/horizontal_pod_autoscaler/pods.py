@@ -11,7 +11,7 @@ from typing import Any
 from steersman import quantity
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import condition
-from steersman.rules.failover import is_replaceable
+from steersman.rules.nodes.failover import is_replaceable
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Sample
 

@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 from steersman import errors, quantity
+from steersman._base.transport import Channel
 from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import MetricSpec
 from steersman.clock import from_timestamp
 from steersman.metrics.v1.metrics_provider_pb2 import (
@@ -19,7 +20,6 @@ from steersman.metrics.v1.metrics_provider_pb2 import (
     PodsMetricValue,
 )
 from steersman.metrics_provider import SERVICE
-from steersman.transport import Channel
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading, Sample
 from controllers.provider_channel import call

@@ -19,8 +19,8 @@ from typing import Any
 from steersman import quantity
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import MetricSpec, MetricValueStatus
-from steersman.rules.autoscaling import part_of
 from steersman.rules.conditions import is_ready
+from steersman.rules.workloads.autoscaling import part_of
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading, Sample
 from controllers.horizontal_pod_autoscaler.pods import CountedPods, Readiness, group, request_of

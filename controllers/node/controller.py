@@ -17,10 +17,10 @@ from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules import failover, heartbeats
 from steersman.rules.conditions import condition, is_terminating
-from steersman.rules.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
-from steersman.rules.persistent_volumes import claims_in
+from steersman.rules.nodes import failover, heartbeats
+from steersman.rules.nodes.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
+from steersman.rules.volumes.persistent_volumes import claims_in
 
 from controllers.node import ipam, lifecycle, pod_conditions, zones
 from controllers.node.heartbeats import HeartbeatMonitor

@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from steersman.rules.conditions import condition
-from steersman.rules.heartbeats import (
+from steersman.rules.nodes.heartbeats import (
     CONNECTED,
     EXPIRE_S,
     FENCED_AFTER_S,

@@ -11,8 +11,8 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.clock import to_timestamp
 from steersman.core.v1.node_pb2 import Node, NodeStatus, Taint
 from steersman.rules.conditions import condition
-from steersman.rules.failover import NOT_READY, OUT_OF_SERVICE, UNREACHABLE, effective_tolerations
-from steersman.rules.heartbeats import AGENT_STOPPED
+from steersman.rules.nodes.failover import NOT_READY, OUT_OF_SERVICE, UNREACHABLE, effective_tolerations
+from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 from steersman.rules.tolerations import toleration_s
 
 _PRESSURE = {

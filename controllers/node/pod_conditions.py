@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from datetime import datetime
 
 from steersman.core.v1 import Pod
-from steersman.rules import failover
 from steersman.rules.conditions import has_condition, is_active, is_ready, set_condition
-from steersman.rules.failover import NODE_UNREACHABLE
+from steersman.rules.nodes import failover
+from steersman.rules.nodes.failover import NODE_UNREACHABLE
 
 
 def while_unreachable(pod: Pod, exclusive_claims: Sequence[str], now: datetime, *, may_replace: bool) -> Pod | None:

@@ -10,7 +10,7 @@ from steersman.clock import from_timestamp
 from steersman.controller.manager import Manager
 from steersman.core.v1 import Node, Pod, Taint
 from steersman.rules.conditions import is_active, set_condition
-from steersman.rules.failover import NOT_READY, UNREACHABLE
+from steersman.rules.nodes.failover import NOT_READY, UNREACHABLE
 
 from controllers.node import lifecycle
 

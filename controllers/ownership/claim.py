@@ -9,7 +9,7 @@ from typing import Any, Generic, TypeVar
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
 from steersman.rules.conditions import is_terminating
 from steersman.rules.owners import controller_of
-from steersman.selectors import Selector, of_map, of_message
+from steersman.rules.selectors import Selector, of_map, of_message
 
 M = TypeVar("M", bound=Any)
 

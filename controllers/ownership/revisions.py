@@ -12,9 +12,9 @@ from typing import Any
 
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.core.v1.pod_pb2 import PodTemplateSpec
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.defaults.pod import pod_spec
-from steersman.rules.templates import is_stored_form
+from steersman.rules.workloads.templates import is_stored_form
 
 from controllers.ownership.template import hash_of, named_by_hash
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from steersman.rules.persistent_volumes import StorageClass, Volume, VolumeClaim
+from steersman.rules.volumes.persistent_volumes import StorageClass, Volume, VolumeClaim
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from steersman.controller.status import write_status
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume, PersistentVolumeStatus
 from steersman.rules.conditions import is_terminating
-from steersman.rules.persistent_volumes import (
+from steersman.rules.volumes.persistent_volumes import (
     BIND_COMPLETED,
     BOUND_BY_CONTROLLER,
     PROVISIONER,

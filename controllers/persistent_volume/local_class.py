@@ -10,7 +10,7 @@ from steersman import errors
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.resource import ResourceClient
-from steersman.rules.persistent_volumes import DEFAULT_CLASS, default_class
+from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, default_class
 from steersman.snapshot.v1.volume_snapshot_class_pb2 import VolumeSnapshotClass
 from steersman.storage.v1.csi_node_pb2 import CSINode
 from steersman.storage.v1.storage_class_pb2 import StorageClass

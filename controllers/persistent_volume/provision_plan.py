@@ -11,10 +11,10 @@ from steersman import quantity
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
-from steersman.rules.csi_volumes import volume_capability
-from steersman.rules.node_affinity import NodeTerm
-from steersman.rules.persistent_volumes import PROVISIONED_BY
-from steersman.rules.persistent_volumes import StorageClass as ClassValue
+from steersman.rules.pods.node_affinity import NodeTerm
+from steersman.rules.volumes.csi_volumes import volume_capability
+from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
+from steersman.rules.volumes.persistent_volumes import StorageClass as ClassValue
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 
 from controllers.csi import parameters

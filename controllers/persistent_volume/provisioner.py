@@ -17,7 +17,7 @@ from steersman.controller.workqueue import WorkQueue
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
-from steersman.rules.persistent_volumes import PROVISIONED_BY, PROVISIONER, SELECTED_NODE, class_of
+from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY, PROVISIONER, SELECTED_NODE, class_of
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from steersman.rules.persistent_volumes import PROVISIONED_BY
+from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
 
 AVAILABLE, BOUND, RELEASED, FAILED = "Available", "Bound", "Released", "Failed"
 

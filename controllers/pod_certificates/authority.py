@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 
 from steersman import errors
+from steersman._base.log import get_logger
 from steersman.certificates.v1.cluster_trust_bundle_pb2 import ClusterTrustBundle
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.secret_pb2 import Secret
-from steersman.log import get_logger
-from steersman.pki import Authority, key_pem, renewal_time
-from steersman.pod_identity import SIGNER, TRUST_BUNDLE, TRUST_DOMAIN
+from steersman.server.pki import Authority, key_pem, renewal_time
+
+from component_base.certificates.pod_identity import SIGNER, TRUST_BUNDLE, TRUST_DOMAIN
 
 log = get_logger(__name__)
 

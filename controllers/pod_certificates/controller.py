@@ -7,16 +7,16 @@ from datetime import timedelta
 from typing import Any
 
 from steersman import errors
+from steersman._base.log import get_logger
+from steersman._base.retry import Backoff
 from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
 from steersman.clock import from_timestamp
 from steersman.controller.controller import Result
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
-from steersman.log import get_logger
-from steersman.pki import AuthorityError
-from steersman.pod_identity import SIGNER
-from steersman.retry import Backoff
+from steersman.server.pki import AuthorityError
 
+from component_base.certificates.pod_identity import SIGNER
 from controllers.pod_certificates import plan
 from controllers.pod_certificates.authority import PodAuthority
 

@@ -9,9 +9,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequestStatus
 from steersman.clock import to_timestamp
-from steersman.pki import Authority, renewal_time
-from steersman.pod_identity import spiffe_id
 from steersman.rules.validation.signers import DENIED, FAILED, ISSUED, SECONDS_MIN
+from steersman.server.pki import Authority, renewal_time
+
+from component_base.certificates.pod_identity import spiffe_id
 
 # Tolerates clock skew between machines. The apiserver accepts 5 minutes.
 BACKDATED = timedelta(minutes=2)

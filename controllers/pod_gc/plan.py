@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from steersman.rules.conditions import FINISHED, is_ready
-from steersman.rules.failover import OUT_OF_SERVICE
+from steersman.rules.nodes.failover import OUT_OF_SERVICE
 
 EVICTED = "Evicted"
 

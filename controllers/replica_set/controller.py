@@ -14,7 +14,7 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
 from steersman.resource import ResourceClient
 from steersman.rules.conditions import is_active
-from steersman.rules.failover import REPLACES
+from steersman.rules.nodes.failover import REPLACES
 
 from controllers.ownership.owned_objects import OwnedObjects
 from controllers.ownership.template import pod_from

@@ -11,7 +11,7 @@ from steersman.apps.v1.replica_set_pb2 import ReplicaSet, ReplicaSetStatus
 from steersman.clock import from_timestamp
 from steersman.core.v1 import Pod, ReplicationController
 from steersman.rules.conditions import is_active, is_available, is_ready, seconds_until_available
-from steersman.rules.failover import asks_to_wait, is_replaceable
+from steersman.rules.nodes.failover import asks_to_wait, is_replaceable
 
 from controllers.ownership.creation_failure import TOO_MANY_PENDING, limit_pending, set_replica_failure
 from controllers.replica_set import replacements

@@ -19,7 +19,7 @@ from datetime import datetime, timedelta
 from steersman.clock import from_timestamp
 from steersman.core.v1 import Pod
 from steersman.rules.conditions import condition, is_available, is_ready
-from steersman.rules.failover import NODE_UNREACHABLE, REPLACES, TOLERATION_S
+from steersman.rules.nodes.failover import NODE_UNREACHABLE, REPLACES, TOLERATION_S
 
 from controllers.ownership.deletion_rank import rank_for_deletion
 

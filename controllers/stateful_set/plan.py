@@ -17,7 +17,7 @@ from typing import Any
 
 from steersman.apps.v1.stateful_set_pb2 import StatefulSet, StatefulSetStatus
 from steersman.rules.conditions import FINISHED, is_available, is_ready, is_terminating, seconds_until_available
-from steersman.rules.int_or_string import scaled_value
+from steersman.rules.workloads.int_or_string import scaled_value
 
 from controllers.ownership.revisions import REVISION_LABEL
 from controllers.stateful_set.identity import ordinal_of, ordinals_of

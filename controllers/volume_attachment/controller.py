@@ -13,7 +13,7 @@ from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
 

@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from steersman.rules.conditions import condition, is_terminating
-from steersman.rules.csi_volumes import attachment_name, unique_name
-from steersman.rules.failover import OUT_OF_SERVICE, SHARED_ACCESS_MODES
-from steersman.rules.heartbeats import FAILOVER, FENCED, is_fenced
+from steersman.rules.nodes.failover import OUT_OF_SERVICE, SHARED_ACCESS_MODES
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED, is_fenced
+from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 
 from controllers.pod_gc.plan import is_out_of_service
 

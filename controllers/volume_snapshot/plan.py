@@ -8,8 +8,8 @@ from typing import Any
 
 from steersman import quantity
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
-from steersman.rules.node_affinity import NodeTerm
-from steersman.selectors import Requirement
+from steersman.rules.pods.node_affinity import NodeTerm
+from steersman.rules.selectors import Requirement
 from steersman.snapshot.v1.volume_snapshot_class_pb2 import VolumeSnapshotClass
 from steersman.snapshot.v1.volume_snapshot_content_pb2 import VolumeSnapshotContent
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot, VolumeSnapshotStatus

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from steersman import xds
+from steersman._client import xds
 
 from host import requirements
 from host.addons import dashboard, kube_api

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from steersman.config import APISERVER_NAME
-from steersman.pki import AUTHORITY_DAYS, Authority
+from steersman.server.pki import AUTHORITY_DAYS, Authority
 
 from host.services.command_lines import APISERVER_PORT, python
 from host.services.pods import NAMESPACE, mounted_folders, pod_spec

@@ -5,7 +5,7 @@ from __future__ import annotations
 from steersman.client import Api
 from steersman.core.v1 import Service, ServicePort
 from steersman.discovery.v1 import EndpointSlice
-from steersman.rules.kube_api import NAMESPACE, PORT_NAME, SERVICE
+from steersman.rules.services.kube_api import NAMESPACE, PORT_NAME, SERVICE
 
 NAME, PORT = "kube-api", 6445
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from steersman import errors, kinds, until
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from host.addons import kube_api
 from host.addons.catalog import AddonError

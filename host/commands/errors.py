@@ -11,8 +11,7 @@ from steer.errors import CommandError, report_errors
 @contextmanager
 def explained() -> Iterator[None]:
     """Convert errors of a machine to a message and an exit code."""
-    from steersman.server.certificate_requests import RequestRefusedError
-
+    from component_base.certificates.certificate_requests import RequestRefusedError
     from host.addons.catalog import AddonError
     from host.archive import BackupError
     from host.lock import Locked

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from steer.errors import CommandError
-from steersman.rules.reserved_names import is_reserved
+from steersman.rules.nodes.reserved_names import is_reserved
 
 from host import requirements
 from host.addons import catalog

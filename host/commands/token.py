@@ -87,7 +87,7 @@ async def print_join_commands(known: MachineSettings) -> None:
 @click.pass_context
 def list_tokens(ctx: click.Context) -> None:
     """List the tokens that are valid, without their secrets."""
-    from steer.args import session
+    from steer import session
     from steer.output import printers
 
     from host.membership import tokens
@@ -112,7 +112,7 @@ def list_tokens(ctx: click.Context) -> None:
 @click.pass_context
 def delete(ctx: click.Context, identifier: str) -> None:
     """Delete a token, so that no machine can join with it."""
-    from steer.args import session
+    from steer import session
 
     from host.membership import tokens
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from steersman.core.v1 import Node
 from steersman.rules.conditions import condition
-from steersman.rules.heartbeats import AGENT_STOPPED
+from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 
 from host.doctor.finding import Finding
 from host.doctor.probe_objects import OK, REFUSED, SILENT

@@ -10,8 +10,7 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from pathlib import Path
 
-from steersman import renewal
-
+from component_base.certificates import renewal
 from host import address_change
 from host.doctor.finding import Finding
 from host.services.manager import ServiceManager

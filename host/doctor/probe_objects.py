@@ -19,7 +19,7 @@ from dataclasses import dataclass
 
 from steersman.core.v1 import Namespace, PersistentVolumeClaim, Pod, Service
 from steersman.networking.v1 import NetworkPolicy
-from steersman.rules import pod_security
+from steersman.rules.pods import pod_security
 
 from host.runtime.images import BUSYBOX
 

@@ -14,15 +14,16 @@ from typing import TypeVar
 import steersman
 from cryptography import x509
 from cryptography.x509.oid import NameOID
-from steersman import errors, versions
+from steersman import errors
+from steersman._client import versions
 from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
 from steersman.client import Api, connect
 from steersman.clock import from_timestamp
 from steersman.core.v1 import Node
-from steersman.pki import alternative_names, new_key, signing_request, write_private
-from steersman.server.certificate_manager import API_CLIENT, KUBELET_CLIENT, KUBELET_SERVING
-from steersman.server.certificate_requests import request_identity
+from steersman.server.pki import alternative_names, new_key, signing_request, write_private
 
+from component_base.certificates.certificate_manager import API_CLIENT, KUBELET_CLIENT, KUBELET_SERVING
+from component_base.certificates.certificate_requests import request_identity
 from host import self_hosting, settings, startup
 from host.addons import cluster as addons
 from host.init import SETTINGS_KEY, SETTINGS_MAP

@@ -14,10 +14,10 @@ from typing import Any
 
 import steersman
 from steersman import errors
+from steersman._yaml.text import Unquoted, dump, load
 from steersman.client import Api
 from steersman.core.v1 import Secret
 from steersman.manifests import files
-from steersman.manifests.text import Unquoted, dump, load
 
 from host.runtime import registries
 

@@ -21,8 +21,8 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from steersman import atomic_file
-from steersman.pki import write_private
+from steersman._base import atomic_file
+from steersman.server.pki import write_private
 
 from host.machine import Machine
 from host.runtime import archives, images

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, load, read_file
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load, read_file
 
 # In `mirrors`: every registry without an entry of its own.
 ALL = "*"

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 from steersman.core.v1.pod_pb2 import Pod
 from typing_extensions import override
 

@@ -13,7 +13,7 @@ import fcntl
 import os
 import sys
 
-from steersman.formats import UnsupportedFormat
+from steersman._base.formats import UnsupportedFormat
 
 from host import settings
 from host.services.program import Program

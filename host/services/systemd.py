@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 from typing_extensions import override
 
 from host.services.manager import ServiceManager

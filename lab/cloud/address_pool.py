@@ -6,7 +6,7 @@ import json
 from ipaddress import ip_address
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from host.load_balancers import Address, Network, choose
 

@@ -32,7 +32,7 @@ from steersman.cloud.v1.cloud_provider_pb2 import (
 )
 from steersman.cloud_provider import CloudProvider
 from steersman.core.v1.service_pb2 import LoadBalancerStatus
-from steersman.rules.ip_families import IPV4, IPV6
+from steersman.rules.services.ip_families import IPV4, IPV6
 from typing_extensions import override
 
 from host.load_balancers import Address, Network, PoolExhausted

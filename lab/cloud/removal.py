@@ -11,7 +11,7 @@ from steersman import errors
 from steersman.client import Api
 from steersman.controller import finalizers
 from steersman.core.v1 import Node, Service
-from steersman.rules.cloud import LOAD_BALANCER_FINALIZER, NO_ROUTE, SHUT_DOWN
+from steersman.rules.nodes.cloud import LOAD_BALANCER_FINALIZER, NO_ROUTE, SHUT_DOWN
 from steersman.rules.tolerations import UNINITIALIZED
 
 from lab.layout import Lab

@@ -60,8 +60,7 @@ def renew(chosen: tuple[str, ...], name: str) -> None:
 
     CAs are renewed only if named. They keep their keys, so the certificates that they issued stay valid.
     """
-    from steersman import renewal
-
+    from component_base.certificates import renewal
     from lab.certificates import files
 
     with explained():

@@ -76,7 +76,7 @@ def doctor(ctx: click.Context, nodes: tuple[str, ...], machine_only: bool) -> No
 
 def _current_context(ctx: click.Context) -> Context | None:
     """Return the current context; None if there is no configuration, and none was asked for."""
-    from steer.args import session
+    from steer import session
     from steersman import config
 
     flags = session.global_options_of(ctx)

@@ -74,7 +74,7 @@ def _lab(name: str) -> Cluster | None:
 
 
 def _installed() -> Cluster | None:
-    from steersman.formats import UnsupportedFormat
+    from steersman._base.formats import UnsupportedFormat
 
     from host import settings
 
@@ -89,7 +89,7 @@ def _installed() -> Cluster | None:
 def _context_name(ctx: click.Context) -> str:
     """Return the name of the context; empty if there is none. Raises ConfigError if `--context` names a missing one."""
     from steersman import config
-    from steersman.formats import UnsupportedFormat
+    from steersman._base.formats import UnsupportedFormat
 
     flags = ctx.find_root().obj or {}
     try:

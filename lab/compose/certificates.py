@@ -6,9 +6,10 @@ import argparse
 from datetime import UTC, datetime
 from pathlib import Path
 
-from steersman import config, renewal
+from steersman import config
 from steersman.config import Context
 
+from component_base.certificates import renewal
 from host import certificates
 from lab.layout import SERVICE_CIDR
 

@@ -9,8 +9,8 @@ from typing import Any
 
 import grpc
 from grpc_health.v1 import health_pb2
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.server.tls import client_context
-from steersman.transport import ChannelOptions, open_channel
 
 TIMEOUT_S = 3.0
 

@@ -15,8 +15,7 @@ from datetime import UTC, datetime
 from ipaddress import IPv4Address
 from pathlib import Path
 
-from steersman import renewal
-
+from component_base.certificates import renewal
 from host.machine import Machine
 from host.runtime import containerd
 from host.runtime.registries import Registries

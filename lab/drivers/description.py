@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from steersman.manifests.text import dump as dump_documents
+from steersman._yaml.text import dump as dump_documents
 
 from lab.drivers.document import DocumentError, flag, mapping, number, text
 from lab.qemu import settings

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from steersman import atomic_file
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, read_file
-from steersman.manifests.text import load as load_text
+from steersman._base import atomic_file
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, read_file
+from steersman._yaml.text import load as load_text
 
 # Flags of `steer up` that are off, by the names of the others.
 _OFF = {"offline": "--online", "cloud": "--no-cloud"}

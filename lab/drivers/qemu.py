@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from steersman.manifests.text import dump
-from steersman.pki import write_private
+from steersman._yaml.text import dump
+from steersman.server.pki import write_private
 from typing_extensions import override
 
 from host import requirements

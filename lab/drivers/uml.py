@@ -7,7 +7,7 @@ import signal
 import sys
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 from typing_extensions import override
 
 from host import requirements

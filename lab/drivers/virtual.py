@@ -18,10 +18,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import ClassVar
 
-from steersman import atomic_file, formats
 from steersman import config as client_config
+from steersman._base import atomic_file, formats
 from steersman.client import connect
-from steersman.pki import write_private
+from steersman.server.pki import write_private
 from typing_extensions import override
 
 from host import requirements

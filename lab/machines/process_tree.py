@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from steersman import transport
+from steersman._base import transport
 
 from host.machine import Machine
 from host.subprocesses import CommandFailed

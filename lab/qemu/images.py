@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from host.progress import Progress
 from host.subprocesses import CommandFailed, run

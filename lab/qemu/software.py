@@ -21,7 +21,8 @@ _DISTRIBUTIONS = ("steersman", "steersman-server")
 _EXTRAS = ("server", "acme")
 _MODULES = (
     *("grpcwire", "steersman", "steer", "etcd", "cri", "csi", "envoy", "gobgp"),
-    *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy", "addons", "host", "lab"),
+    *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy"),
+    *("component_base", "addons", "host", "lab"),
 )
 _SYSTEM_PACKAGES = importlib.resources.files("host") / "system_packages.sh"
 ADDON_PACKAGES = ("libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics")

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from host.machine import Machine
 from host.services.command_lines import APISERVER_PORT

@@ -12,8 +12,8 @@ from typing import Protocol
 
 import structlog
 from google.protobuf.message import Message
+from steersman._base.running_time import RunningClock
 from steersman.clock import Clock
-from steersman.running_time import RunningClock
 
 from netproxy.announcer.candidates import Candidacy
 from netproxy.rules.arguments import AddressArgument

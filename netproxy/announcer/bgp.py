@@ -29,7 +29,7 @@ from gobgp.api_pb2 import (
 )
 from google.protobuf.any_pb2 import Any as AnyMessage
 from google.protobuf.message import Message
-from steersman.transport import Channel
+from steersman._base.transport import Channel
 
 from netproxy.rules import family as families
 from netproxy.rules.arguments import AddressArgument

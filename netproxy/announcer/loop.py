@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from functools import partial
 
 import structlog
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
 from steersman.rules.conditions import is_ready
-from steersman.transport import ChannelOptions, open_channel
 
 from netproxy.announcer.announcer import Announcer
 from netproxy.announcer.arp import ArpSocket

@@ -10,7 +10,7 @@ from pathlib import Path
 from xml.sax.saxutils import quoteattr
 
 import structlog
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from netproxy.host import nftables, subprocesses
 from netproxy.host.subprocesses import ProgramError

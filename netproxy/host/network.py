@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import structlog
-from steersman.rules.round_trips import POD_ROUTES
+from steersman.rules.nodes.round_trips import POD_ROUTES
 
 from netproxy.host import subprocesses, tunnel
 from netproxy.host.conntrack import FlowFilter

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from steersman.core.v1 import Node
-from steersman.rules.round_trips import POD_ROUTES
+from steersman.rules.nodes.round_trips import POD_ROUTES
 
 from netproxy.rules.arguments import Network, network_of
 from netproxy.rules.family import Family

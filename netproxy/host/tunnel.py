@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 import structlog
-from steersman.rules.round_trips import POD_ROUTES
+from steersman.rules.nodes.round_trips import POD_ROUTES
 
 from netproxy.host import devices, nftables, subprocesses
 from netproxy.host.pod_routes import Route

@@ -8,12 +8,12 @@ from contextlib import suppress
 from typing import NamedTuple, Protocol
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.informer import Informer
 from steersman.core.v1 import Namespace, Pod
 from steersman.networking.v1 import NetworkPolicy
-from steersman.retry import Backoff
 
 from netproxy.host.subprocesses import ProgramError
 from netproxy.policy.isolation import Isolation, compile_isolation

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from steersman import selectors
 from steersman.core.v1 import Namespace, Pod
 from steersman.networking.v1 import NetworkPolicy
+from steersman.rules import selectors
 from steersman.rules.conditions import FINISHED
-from steersman.selectors import SelectorError
+from steersman.rules.selectors import SelectorError
 
 from netproxy.rules.arguments import AddressArgument, Network, Protocol, address_of, network_of
 from netproxy.rules.family import Family

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from steersman.discovery.v1 import EndpointSlice
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.services.endpoints import takes_requests
 
 from netproxy.rules.arguments import AddressArgument, address_of
 from netproxy.rules.chain_names import ServicePortName

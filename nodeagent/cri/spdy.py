@@ -15,8 +15,7 @@ from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from steersman.server.spdy_dictionary import DICTIONARY
-
+from component_base.spdy_dictionary import DICTIONARY
 from nodeagent.cri.lossless_reader import open_connection
 
 VERSION = 3

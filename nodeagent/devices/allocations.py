@@ -12,7 +12,7 @@ from pathlib import Path
 
 import structlog
 from csi.device_plugin_pb2 import ContainerAllocateResponse
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 log = structlog.get_logger(__name__)
 

@@ -12,7 +12,7 @@ import grpc
 import structlog
 from csi import device_plugin_pb2
 from csi.device_plugin_pb2 import ContainerAllocateResponse, Empty, RegisterRequest
-from steersman import atomic_file
+from steersman._base import atomic_file
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.validation import names

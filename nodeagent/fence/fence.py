@@ -11,12 +11,13 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from pathlib import Path
 
 import structlog
-from steersman import atomic_file, errors
+from steersman import errors
+from steersman._base import atomic_file
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import is_terminating
-from steersman.rules.heartbeats import FENCE_S, INTERVAL_S, is_fenced, scaled
+from steersman.rules.nodes.heartbeats import FENCE_S, INTERVAL_S, is_fenced, scaled
 
 from nodeagent.fence import watchdog
 from nodeagent.pod.status import Rejection

@@ -17,8 +17,8 @@ from pathlib import Path
 
 import structlog
 import zstandard
-from steersman import atomic_file
-from steersman.atomic_file import UNFINISHED
+from steersman._base import atomic_file
+from steersman._base.atomic_file import UNFINISHED
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 

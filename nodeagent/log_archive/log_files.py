@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
 
-from steersman.atomic_file import UNFINISHED
+from steersman._base.atomic_file import UNFINISHED
 
 from nodeagent.container_files import open_regular
 from nodeagent.log_archive import split_lines

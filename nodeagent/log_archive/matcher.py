@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from steersman.patterns import compile_pattern
+from steersman.rules.patterns import compile_pattern
 
 from nodeagent.cri.logs import parse
 

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import BinaryIO
 
 import zstandard
-from steersman import selectors
 from steersman.core.v1.pod_log_search_pb2 import PodLogLine, PodSearchLogsRequest, PodSearchLogsResponse
+from steersman.rules import selectors
 
 from nodeagent.cri.logs import parse, time_ns
 from nodeagent.log_archive.log_files import LogFile, LogFiles

@@ -14,7 +14,7 @@ from types import TracebackType
 from typing import BinaryIO, Self
 
 import zstandard
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from nodeagent.cri.logs import LINE_BYTES_MAX
 from nodeagent.log_archive import split_lines

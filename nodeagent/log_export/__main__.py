@@ -11,10 +11,10 @@ from urllib.parse import urlsplit
 import grpc
 import structlog
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest, ExportLogsServiceResponse
-from steersman.retry import Backoff
+from steersman._base.retry import Backoff
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.server import logs
 from steersman.server.tls import client_context
-from steersman.transport import ChannelOptions, open_channel
 
 from nodeagent.log_archive.log_files import LogFiles
 from nodeagent.log_archive.priority import lower_priority

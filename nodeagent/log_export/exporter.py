@@ -9,7 +9,7 @@ from pathlib import Path
 
 import structlog
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from nodeagent.log_archive.log_files import LogFile, LogFiles
 from nodeagent.log_export.log_tail import LogTail, Position

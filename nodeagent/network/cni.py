@@ -11,7 +11,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 CNI_VERSION = "0.4.0"
 FILE_NAME = "10-steersman.conflist"

@@ -8,7 +8,7 @@ from datetime import datetime
 
 from steersman.clock import to_timestamp
 from steersman.core.v1.node_pb2 import NodeCondition
-from steersman.rules.heartbeats import AGENT_STOPPED
+from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 
 from nodeagent.eviction.pressure import Pressure
 

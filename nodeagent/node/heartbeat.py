@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock, to_timestamp
 from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
-from steersman.retry import Backoff
 
 from nodeagent.config import AgentConfig
 from nodeagent.metrics import Metrics

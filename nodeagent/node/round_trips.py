@@ -13,7 +13,7 @@ from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.node_pb2 import Node
 from steersman.errors import ApiError
-from steersman.rules.round_trips import ANNOTATION, PEERS_MAX, POD_ROUTES, decode, differ, encode
+from steersman.rules.nodes.round_trips import ANNOTATION, PEERS_MAX, POD_ROUTES, decode, differ, encode
 
 log = structlog.get_logger(__name__)
 

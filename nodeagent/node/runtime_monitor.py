@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import structlog
+from steersman._base.running_time import RunningClock
 from steersman.clock import Clock
-from steersman.running_time import RunningClock
 
 from nodeagent.config import AgentConfig
 from nodeagent.cri.runtime import RuntimeService

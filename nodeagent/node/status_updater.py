@@ -7,12 +7,12 @@ from collections.abc import Callable, Mapping
 from decimal import Decimal
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import ContainerImage, Node, NodeAddress, NodeStatus
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound
-from steersman.retry import Backoff
 from steersman.rules.tolerations import UNINITIALIZED
 
 from nodeagent.config import AgentConfig

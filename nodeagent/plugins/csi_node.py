@@ -6,12 +6,12 @@ import asyncio
 from collections.abc import Callable, Collection, Sequence
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.node_pb2 import Node
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound
-from steersman.retry import Backoff
-from steersman.rules.csi_volumes import WITH_SIDECARS, with_sidecars
+from steersman.rules.volumes.csi_volumes import WITH_SIDECARS, with_sidecars
 from steersman.storage.v1.csi_node_pb2 import CSINode, CSINodeDriver
 
 from nodeagent.plugins.csi_drivers import CSIDriver, CSIDrivers

@@ -12,8 +12,8 @@ import csi
 import grpc
 import structlog
 from csi import registration_pb2
+from steersman._base.retry import Backoff
 from steersman.clock import Clock
-from steersman.retry import Backoff
 
 from nodeagent.plugins.channel import PluginChannel, PluginError
 

@@ -8,8 +8,9 @@ from decimal import Decimal
 
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.pod_pb2 import Pod, PodSpec
-from steersman.rules import qos, quota
-from steersman.rules.qos import BEST_EFFORT, BURSTABLE, GUARANTEED
+from steersman.rules import quota
+from steersman.rules.pods import qos
+from steersman.rules.pods.qos import BEST_EFFORT, BURSTABLE, GUARANTEED
 
 from nodeagent.pod import quantity
 

@@ -11,10 +11,10 @@ from typing import Any
 
 import grpc
 import structlog
-from steersman import selectors
 from steersman.core.v1.pod_log_search_pb2 import PodSearchLogsRequest
 from steersman.nodeagent.v1 import logs_pb2
-from steersman.patterns import compile_pattern
+from steersman.rules import selectors
+from steersman.rules.patterns import compile_pattern
 
 from nodeagent import child_process
 from nodeagent.log_archive import search

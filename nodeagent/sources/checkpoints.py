@@ -11,7 +11,7 @@ from pathlib import Path
 
 import structlog
 from google.protobuf.message import DecodeError
-from steersman import atomic_file
+from steersman._base import atomic_file
 from steersman.core.v1.pod_pb2 import Pod
 
 from nodeagent.pod import phase

@@ -119,7 +119,8 @@ class ManifestFolder:
 
     def _read_file(self, path: Path, signature: Signature, before: ReadFile | None) -> ReadFile:
         # Only nodes with static pods need these modules.
-        from steersman.manifests import files, text
+        from steersman._yaml import text
+        from steersman.manifests import files
 
         from nodeagent.sources import static_pod
 

@@ -9,9 +9,9 @@ from google.protobuf.message import Message
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import FieldViolation
-from steersman.manifests.codec import is_map
+from steersman.messages.codec import is_map
 from steersman.rules.defaults import pod as defaults
-from steersman.rules.static_pods import HASH, MIRROR, SOURCE
+from steersman.rules.pods.static_pods import HASH, MIRROR, SOURCE
 from steersman.rules.validation import names
 from steersman.rules.validation.limits import SYSTEM_PRIORITIES
 from steersman.rules.validation.pods import pod as validation

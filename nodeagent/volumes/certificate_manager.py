@@ -9,12 +9,12 @@ from zlib import crc32
 
 import structlog
 from steersman import errors
+from steersman._base.retry import Backoff
 from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest, PodCertificateRequestStatus
 from steersman.client import Api
 from steersman.clock import Clock, from_timestamp
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
-from steersman.retry import Backoff
 from typing_extensions import override
 
 from nodeagent.pod.config.volume_files import CertificatePlace, Credential, certificates_of
@@ -94,7 +94,7 @@ class CertificateManager(PodCredentials[CertificatePlace, Credential]):
     async def _issue(self, pod: Pod, place: CertificatePlace, kept: Kept[Credential]) -> PodCertificateRequestStatus:
         """Keep a new key with its certificate; return the signer's answer."""
         # cryptography takes long to import, and few pods need it.
-        from steersman.pki import key_pem
+        from steersman.server.pki import key_pem
 
         from nodeagent.volumes import private_keys
 

@@ -8,8 +8,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from steersman.server import mounts
-
+from component_base import mounts
 from nodeagent.errors import VolumeError
 from nodeagent.paths import NodePaths
 

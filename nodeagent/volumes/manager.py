@@ -12,8 +12,8 @@ import cri
 from steersman.core.v1.container_pb2 import Container, VolumeMount
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.volume_pb2 import EmptyDirVolumeSource, Volume
-from steersman.server import mounts
 
+from component_base import mounts
 from nodeagent.container_files import read_head
 from nodeagent.errors import VolumeError
 from nodeagent.paths import NodePaths

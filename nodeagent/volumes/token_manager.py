@@ -6,10 +6,10 @@ from collections.abc import Callable, Collection
 
 import structlog
 from steersman import auth_reviews, errors
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock, from_timestamp
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.retry import Backoff
 from typing_extensions import override
 
 from nodeagent.pod.config.volume_files import TokenRequest, tokens_of

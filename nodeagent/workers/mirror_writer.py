@@ -6,13 +6,13 @@ import asyncio
 from collections.abc import Callable
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod, PodStatus
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound, Unavailable
-from steersman.retry import Backoff
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.pods.static_pods import MIRROR
 
 from nodeagent.pod import status as pod_status
 from nodeagent.sources.static_pod import mirror_of

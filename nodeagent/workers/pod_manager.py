@@ -8,12 +8,12 @@ from collections import OrderedDict
 from collections.abc import Callable
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.service_pb2 import Service
-from steersman.retry import Backoff
-from steersman.rules.static_pods import is_mirror
+from steersman.rules.pods.static_pods import is_mirror
 
 from nodeagent.cri import events
 from nodeagent.cri.channel import RuntimeChannel

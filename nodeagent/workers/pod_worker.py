@@ -13,10 +13,10 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.core.v1.container_pb2 import Container, ResourceRequirements
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import ApiError, Conflict, NotFound
-from steersman.retry import Backoff
 
 from nodeagent.cri.runtime import PodIdentity
 from nodeagent.errors import RuntimeFailedError, VolumeError

@@ -9,10 +9,10 @@ from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 from urllib.parse import quote, urljoin, urlsplit
 
+from steersman._base.running_time import RunningTimeout
 from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.probe_pb2 import HTTPGetAction, HTTPHeader, LifecycleHandler, ProbeHandler, TCPSocketAction
 from steersman.meta.v1.values_pb2 import IntOrString
-from steersman.running_time import RunningTimeout
 
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError

@@ -13,7 +13,7 @@ from steersman.controller.informer import Key, key_of
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import ApiError, NotFound
-from steersman.rules.static_pods import is_mirror
+from steersman.rules.pods.static_pods import is_mirror
 
 from nodeagent.sources.source import PodSource
 from nodeagent.workers.mirror_writer import MirrorWriter

@@ -6,11 +6,11 @@ import asyncio
 import contextlib
 
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod, PodStatus
 from steersman.errors import ApiError, Conflict, NotFound
-from steersman.retry import Backoff
 
 from nodeagent.metrics import Metrics
 from nodeagent.pod import status as pod_status

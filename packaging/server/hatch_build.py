@@ -12,7 +12,10 @@ from hatchling.builders.config import BuilderConfig
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
-SERVICES = ("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy", "addons", "host", "lab")
+SERVICES = (
+    *("store", "apiserver", "scheduler", "controllers", "nodeagent", "netproxy"),
+    *("component_base", "addons", "host", "lab"),
+)
 GENERATED = ("etcd", "cri", "csi", "envoy", "gobgp")
 EXAMPLE = "examples/web.yaml"
 # Paths in the sdist, each with its path in the repository.

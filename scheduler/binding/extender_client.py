@@ -8,10 +8,10 @@ from typing import Any
 
 import grpc
 import structlog
+from steersman._base.transport import Channel, ChannelOptions, open_channel
 from steersman.clock import Clock
 from steersman.scheduler.v1 import JudgeRequest, JudgeResponse
 from steersman.server.tls import TLSFiles, client_context
-from steersman.transport import Channel, ChannelOptions, open_channel
 
 from scheduler.binding.background_tasks import BackgroundTasks
 from scheduler.binding.binder import Binder

@@ -10,7 +10,7 @@ from steersman import errors
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1 import PersistentVolumeClaim
-from steersman.rules.persistent_volumes import (
+from steersman.rules.volumes.persistent_volumes import (
     BOUND_BY_CONTROLLER,
     SELECTED_NODE,
     ClaimKey,

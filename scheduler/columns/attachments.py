@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from steersman.rules.persistent_volumes import Device, Volume
+from steersman.rules.volumes.persistent_volumes import Device, Volume
 
 from scheduler.columns.csi_drivers import CSIDrivers
 

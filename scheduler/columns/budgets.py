@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from steersman.policy.v1 import PodDisruptionBudget
-from steersman.selectors import Selector, selector_of
+from steersman.rules.selectors import Selector, selector_of
 
 from scheduler.model.pod import PodInfo
 

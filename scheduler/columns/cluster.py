@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 from steersman import deprecated
 from steersman.core.v1 import Node, Service
 from steersman.quantity import QuantityError
-from steersman.rules import round_trips
-from steersman.selectors import Requirement, Selector, of_map
+from steersman.rules.nodes import round_trips
+from steersman.rules.selectors import Requirement, Selector, of_map
 
 from scheduler.columns.budgets import Budgets
 from scheduler.columns.change_history import ChangeHistory

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
-from steersman.rules.persistent_volumes import Device
+from steersman.rules.volumes.persistent_volumes import Device
 from steersman.storage.v1 import CSINode
 
 from scheduler.columns.rows import INITIAL_CAPACITY, grown

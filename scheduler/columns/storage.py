@@ -9,7 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from steersman.rules.persistent_volumes import READ_WRITE_ONCE_POD, ClaimKey, Device, StorageClass, Volume, VolumeClaim
+from steersman.rules.volumes.persistent_volumes import (
+    READ_WRITE_ONCE_POD,
+    ClaimKey,
+    Device,
+    StorageClass,
+    Volume,
+    VolumeClaim,
+)
 
 from scheduler.columns.attachments import Attachments
 from scheduler.columns.change_history import ChangeHistory

@@ -8,7 +8,7 @@ from typing import Any
 
 from steersman import quantity
 from steersman.quantity import QuantityError
-from steersman.selectors import IN, Requirement, Selector, selector_of
+from steersman.rules.selectors import IN, Requirement, Selector, selector_of
 from steersman.storage.v1 import CSIStorageCapacity
 
 from scheduler.columns.change_history import ChangeHistory

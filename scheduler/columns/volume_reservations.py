@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from steersman.rules.persistent_volumes import ClaimKey, VolumeClaim
+from steersman.rules.volumes.persistent_volumes import ClaimKey, VolumeClaim
 
 from scheduler.columns.change_history import ChangeHistory
 from scheduler.model.volumes import VolumePlan

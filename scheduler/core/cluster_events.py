@@ -6,8 +6,8 @@ from collections import deque
 
 from steersman.core.v1 import Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, Service
 from steersman.policy.v1 import PodDisruptionBudget
-from steersman.rules.persistent_volumes import ClaimKey, claim_of, class_of, volume_of
-from steersman.selectors import Selector
+from steersman.rules.selectors import Selector
+from steersman.rules.volumes.persistent_volumes import ClaimKey, claim_of, class_of, volume_of
 from steersman.storage.v1 import CSIDriver, CSINode, CSIStorageCapacity, StorageClass, VolumeAttachment
 
 from scheduler.columns.budgets import budget_of

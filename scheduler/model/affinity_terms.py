@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from steersman import deprecated
 from steersman.core.v1 import PodAffinityTerm
-from steersman.selectors import IN, NOT_IN, Requirement, Selector, selector_of
+from steersman.rules.selectors import IN, NOT_IN, Requirement, Selector, selector_of
 
 
 @dataclass(frozen=True)

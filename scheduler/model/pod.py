@@ -16,9 +16,9 @@ from steersman import deprecated
 from steersman.core.v1 import Affinity, Pod, PodSpec, TopologySpreadConstraint
 from steersman.core.v1 import Toleration as TolerationMessage
 from steersman.quantity import QuantityError
-from steersman.rules.node_affinity import NodeTerm, node_term
-from steersman.rules.round_trips import TALKS_TO
-from steersman.selectors import NOTHING, Requirement, selector_of
+from steersman.rules.nodes.round_trips import TALKS_TO
+from steersman.rules.pods.node_affinity import NodeTerm, node_term
+from steersman.rules.selectors import NOTHING, Requirement, selector_of
 
 from scheduler.columns.images import full_name
 from scheduler.columns.ports import ANY_ADDRESS, HostPort

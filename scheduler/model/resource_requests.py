@@ -13,7 +13,7 @@ from typing import Any
 
 from steersman import quantity
 from steersman.core.v1 import PodSpec
-from steersman.rules.pod_resources import combine
+from steersman.rules.pods.pod_resources import combine
 
 CPU, MEMORY, EPHEMERAL, PODS = "cpu", "memory", "ephemeral-storage", "pods"
 

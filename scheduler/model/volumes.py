@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from steersman.core.v1 import Pod, VolumeSource
-from steersman.rules.persistent_volumes import (
+from steersman.rules.volumes.persistent_volumes import (
     MIGRATED,
     ClaimKey,
     Device,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 from numpy.typing import NDArray
-from steersman.rules.node_affinity import NodeTerm
-from steersman.selectors import DOES_NOT_EXIST, EXISTS, GREATER, IN, LESS, NOT_IN, Requirement
+from steersman.rules.pods.node_affinity import NodeTerm
+from steersman.rules.selectors import DOES_NOT_EXIST, EXISTS, GREATER, IN, LESS, NOT_IN, Requirement
 from typing_extensions import override
 
 from scheduler.columns.cluster import Cluster

@@ -22,18 +22,19 @@ from typing import Any, Self, TypeVar, overload
 import grpc
 from google.protobuf.message import Message
 
-from steersman import config, deprecated, errors, kinds, transport
+from steersman import config, deprecated, errors, kinds
 from steersman._api_attributes import ApiAttributes
+from steersman._base import transport
+from steersman._base.log import get_logger
+from steersman._base.retry import Backoff
+from steersman._base.transport import Channel, ChannelOptions
+from steersman._client.namespaces import NamespaceClient
+from steersman._client.outage import Outage
 from steersman.config import Context
-from steersman.log import get_logger
 from steersman.meta.v1.requests_pb2 import ADDED, BOOKMARK, DELETED, MODIFIED
-from steersman.namespaces import NamespaceClient
-from steersman.outage import Outage
 from steersman.pods import PodClient
 from steersman.resource import ResourceClient, WatchEvent
-from steersman.retry import Backoff
 from steersman.server.tls import client_context
-from steersman.transport import Channel, ChannelOptions
 
 __all__ = [
     "ADDED",

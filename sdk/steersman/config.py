@@ -29,8 +29,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from steersman import atomic_file, formats
-from steersman.manifests.text import SyntaxProblem, Unquoted, UnreadableText, dump, load_file
+from steersman._base import atomic_file, formats
+from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, dump, load_file
 
 ENVIRONMENT = "STEERCONFIG"
 DEFAULT = Path("~/.steer/config")

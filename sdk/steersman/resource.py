@@ -18,7 +18,10 @@ import grpc
 from google.protobuf.message import Message
 
 from steersman import deprecated, errors, kinds
-from steersman.arguments import PatchLike, SelectorLike, applied_part, patch_json, selector_text
+from steersman._base.retry import Backoff
+from steersman._client.arguments import PatchLike, SelectorLike, applied_part, patch_json, selector_text
+from steersman._client.object_list import ObjectList
+from steersman._client.outage import Outage
 from steersman.autoscaling.v1.scale_pb2 import Scale, ScaleWriteRequest
 from steersman.clock import current_clock
 from steersman.meta.v1.options_pb2 import DeleteOptions, Preconditions
@@ -39,9 +42,6 @@ from steersman.meta.v1.requests_pb2 import (
     WatchRequest,
     WriteOptions,
 )
-from steersman.object_list import ObjectList
-from steersman.outage import Outage
-from steersman.retry import Backoff
 from steersman.until import Until, WaitTimeout, as_until
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from typing import Any
 from google.protobuf.message import Message
 
 from steersman import deprecated
-from steersman.arguments import check_plain
+from steersman._client.arguments import check_plain
 from steersman.messages.conversion import fields_of, semantics
 
 Predicate = Callable[[Any], bool]
@@ -202,7 +202,7 @@ def _check_open(descriptor: Any, step: str, path: str) -> None:
     Raises:
         ValueError: the message has no such field.
     """
-    from steersman.manifests.codec import unknown_field
+    from steersman.messages.codec import unknown_field
 
     if "raw" not in descriptor.fields_by_name and not any(semantics(each).other_fields for each in descriptor.fields):
         raise ValueError(f"{path}: {descriptor.name}.{step}: {unknown_field(step, list(fields_of(descriptor)))}")

@@ -8,7 +8,7 @@ from collections.abc import Callable
 import structlog
 from etcd.log_pb2 import LeaseExpiry, Proposal
 from etcd.rpc_pb2 import LeaseCheckpointRequest
-from steersman.running_time import RunningClock
+from steersman._base.running_time import RunningClock
 
 from store.errors import LeaseNotFound, NotLeader, StoreError
 from store.lease.deadlines import Deadlines

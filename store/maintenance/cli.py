@@ -12,7 +12,7 @@ import grpc
 from etcd.kv_pb2 import Event
 from etcd.rpc_pb2 import Member
 from steer.errors import CommandError
-from steersman import formats
+from steersman._base import formats
 from steersman.server.tls import TLSFileError, channel_credentials
 
 from store.config import MemberURL, StoreConfigError, parse_initial_cluster

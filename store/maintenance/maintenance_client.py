@@ -33,7 +33,7 @@ from etcd.rpc_pb2 import (
     WatchResponse,
 )
 from google.protobuf.message import Message
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from store.maintenance.alarms import describe_alarms
 from store.raft.log.fsync import DataCorrupt

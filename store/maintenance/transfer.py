@@ -30,7 +30,7 @@ from etcd.rpc_pb2 import (
     RangeResponse,
 )
 from google.protobuf.message import Message
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from store.raft.log.fsync import DataCorrupt
 

@@ -20,8 +20,8 @@ from etcd.peer_pb2 import (
     SnapshotReply,
 )
 from google.protobuf.message import Message
-from steersman import transport
-from steersman.transport import Channel, ChannelOptions
+from steersman._base import transport
+from steersman._base.transport import Channel, ChannelOptions
 from typing_extensions import override
 
 from store.config import MemberURL

@@ -22,8 +22,8 @@ from etcd.peer_pb2 import (
     SnapshotReply,
     Welcome,
 )
-from steersman import atomic_file
-from steersman.formats import UnsupportedFormat
+from steersman._base import atomic_file
+from steersman._base.formats import UnsupportedFormat
 
 from store.errors import OtherCluster, StoreError
 from store.lease.lessor import Lessor

@@ -9,12 +9,12 @@ import pytest
 from steersman import errors
 from steersman.client import Api
 from steersman.node.v1 import RuntimeClass
-from steersman.node_channels import node_channels
 from steersman.server.tls import TLSFiles
 from steersman.storage.v1 import StorageClass
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
+from component_base.node_channels import node_channels
 from tests.apiserver import access
 from tests.apiserver.access import asking
 from tests.apiserver.objects import config_map, deployment, namespace, pod, service

@@ -4,7 +4,7 @@ import ipaddress
 import random
 
 import pytest
-from steersman.rules.ip_families import IPV4
+from steersman.rules.services.ip_families import IPV4
 
 from apiserver.config import ServiceRange
 from apiserver.registry.allocation import CLUSTER_IPS, NODE_PORTS, Allocator

@@ -6,7 +6,7 @@ import pytest
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Service
-from steersman.rules.ip_families import IPV4, IPV6
+from steersman.rules.services.ip_families import IPV4, IPV6
 
 from apiserver.strategies.service import ServiceStrategy
 from tests.apiserver.objects import service

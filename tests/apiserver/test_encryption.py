@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 from steersman import errors
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from apiserver import errors as domain
 from apiserver.storage import encryption_config

@@ -9,7 +9,7 @@ from steersman import errors
 from steersman.client import ADDED, Api
 from steersman.core.v1 import Event as CoreEvent
 from steersman.events.v1 import Event
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver.strategies.event_v1 import from_stored, to_stored
 from tests.sdk import manifests

@@ -11,8 +11,7 @@ from typing import Any
 import pytest
 from prometheus_client import CollectorRegistry
 from steersman import errors
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver import errors as domain
@@ -23,6 +22,7 @@ from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.flowcontrol import EXEMPT, FlowController, FlowControlMetrics, classify
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.apiserver import access
 from tests.apiserver.objects import config_map
 from tests.support.apiserver.credentials import becomes_allowed

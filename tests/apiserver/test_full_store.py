@@ -11,7 +11,7 @@ import pytest
 from steersman import errors, testing
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node
-from steersman.rules.heartbeats import EXPIRE_S, FENCE_S, IDENTITY, IDENTITY_LABEL, NAMESPACE
+from steersman.rules.nodes.heartbeats import EXPIRE_S, FENCE_S, IDENTITY, IDENTITY_LABEL, NAMESPACE
 from steersman.streams.heartbeats import HeartbeatStream
 from steersman.testing import run_virtual
 

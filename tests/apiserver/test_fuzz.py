@@ -18,7 +18,7 @@ import pytest
 from google.protobuf.message_factory import GetMessageClass
 from steersman import kinds
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.sdk import manifests
 from tests.support.apiserver.fuzz import scramble

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from steersman import auth_reviews, errors, transport
+from steersman import auth_reviews, errors
+from steersman._base import transport
 from steersman.authentication.v1 import SelfSubjectReview
 from steersman.client import Api
 from steersman.config import Context

@@ -13,7 +13,7 @@ from steersman.clock import RealClock
 from steersman.controller.informer import Informer
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node
-from steersman.rules.heartbeats import CONNECTED, FENCE_S, LOST, NAMESPACE, nodes_in
+from steersman.rules.nodes.heartbeats import CONNECTED, FENCE_S, LOST, NAMESPACE, nodes_in
 from steersman.streams.heartbeats import HeartbeatStream
 from steersman.testing import run_virtual
 

@@ -13,7 +13,7 @@ from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 from steersman import kinds
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import JSON_PATCH, STRATEGIC_MERGE
 from steersman.meta.v1.requests_pb2 import WriteOptions
 

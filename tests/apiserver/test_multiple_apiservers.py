@@ -11,13 +11,13 @@ import pytest
 from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.controller.informer import Informer, Key
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.apiserver.custom_resources import definitions as custom_resources
 from tests.apiserver.objects import config_map
 from tests.support.eventually import eventually

@@ -16,7 +16,6 @@ import pytest
 from steersman import errors, quantity
 from steersman.client import Api, connect
 from steersman.core.v1 import Node, Pod
-from steersman.node_channels import node_channels
 from steersman.testing import VirtualClock, run_virtual
 from steersman.testing.environment import Environment
 
@@ -24,6 +23,7 @@ from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.interface import ProgressRequest, StorageBatch, Stored
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.apiserver.objects import pod
 
 # Each of the first seeds fails without the key per node, without the wait for the cache, and without assumed bindings.

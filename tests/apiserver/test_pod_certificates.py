@@ -11,8 +11,8 @@ from steersman import errors
 from steersman.certificates.v1 import ClusterTrustBundle, PodCertificateRequest
 from steersman.client import Api
 from steersman.core.v1 import Node
-from steersman.manifests import codec
-from steersman.pki import Authority
+from steersman.messages import codec
+from steersman.server.pki import Authority
 
 from controllers.pod_certificates import plan
 from tests.apiserver import access

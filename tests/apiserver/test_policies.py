@@ -11,7 +11,7 @@ import yaml
 from steersman import errors, kinds
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.validating_policy import ValidatingPolicy
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steersman import errors, selectors
+from steersman import errors
 from steersman.autoscaling.v1 import Scale
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
+from steersman.rules import selectors
 
 from tests.sdk import manifests
 

@@ -7,11 +7,12 @@ import gc
 from typing import Any
 
 import pytest
-from steersman import testing, transport
+from steersman import testing
+from steersman._base import transport
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node
 from steersman.core.v1.node_pb2 import NodeHeartbeatRequest
-from steersman.rules.heartbeats import NAMESPACE
+from steersman.rules.nodes.heartbeats import NAMESPACE
 from steersman.streams.heartbeats import HeartbeatStream
 from steersman.testing import run_virtual
 

@@ -6,14 +6,14 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-from steersman import versions
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman._client import versions
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.support.apiserver.server import Served
 
 

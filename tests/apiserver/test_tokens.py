@@ -15,7 +15,7 @@ from steersman import auth_reviews, errors
 from steersman.authentication.v1 import SelfSubjectReview, TokenReview
 from steersman.client import Api
 from steersman.core.v1 import Pod
-from steersman.pki import key_pem, new_key
+from steersman.server.pki import key_pem, new_key
 
 from tests.apiserver import access
 from tests.apiserver.objects import config_map, namespace, pod

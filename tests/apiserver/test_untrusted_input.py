@@ -17,7 +17,7 @@ from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.core.v1 import ConfigMap, ConfigMapWriteRequest, Secret
 from steersman.meta.v1 import JSON_PATCH, MERGE_PATCH, ListRequest, PatchRequest
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from apiserver import errors as domain
 from apiserver.storage.etcd import EtcdStorage, open_channels

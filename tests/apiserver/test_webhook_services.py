@@ -16,8 +16,8 @@ from steersman.client import Api
 from steersman.core.v1 import Node
 from steersman.core.v1.pod_pb2 import PodPortForwardRequest, PodPortForwardResponse
 from steersman.discovery.v1 import EndpointSlice
-from steersman.pki import write_identity
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
 from tests.apiserver.objects import config_map, namespace, service

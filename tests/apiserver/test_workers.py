@@ -18,8 +18,8 @@ import pytest
 from steersman.client import Api
 from steersman.clock import RealClock
 from steersman.core.v1 import Node
-from steersman.pki import Authority
-from steersman.rules.heartbeats import CONNECTED, NAMESPACE, nodes_in
+from steersman.rules.nodes.heartbeats import CONNECTED, NAMESPACE, nodes_in
+from steersman.server.pki import Authority
 from steersman.streams.heartbeats import HeartbeatStream
 
 from tests.apiserver.custom_resources import definitions as custom_resources

@@ -20,14 +20,14 @@ from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api, ResourceClient
 from steersman.clock import RealClock
 from steersman.coordination.v1 import Lease
-from steersman.manifests import codec
-from steersman.node_channels import node_channels
+from steersman.messages import codec
 from steersman.server import logs
 from steersman.testing.environment import Environment
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.apiserver.custom_resources.definitions import create, definition, version
 from tests.bench.figures import Figure
 

@@ -13,15 +13,15 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import WriteOptions
-from steersman.node_channels import node_channels
 
 from apiserver.admission.plugin import CREATE, WriteAttributes
 from apiserver.authn.user import MASTERS, User
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.bench.figures import Figure
 from tests.support.eventually import eventually
 

@@ -11,8 +11,8 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 import aiohttp
-from steersman.manifests import codec
-from steersman.pki import key_pem, new_key
+from steersman.messages import codec
+from steersman.server.pki import key_pem, new_key
 
 from addons.kube_api.encoding import wire
 from addons.kube_api.encoding.bodies import JSON, PROTOBUF

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from steersman.client import Api, connect
 from steersman.core.v1 import Pod
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 
 from lab.certificates import admin_context
 from lab.machines import process_tree

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import pytest
-from steer.packages.release import DEPLOYED, Release, to_secret
+from steer.helm.release import DEPLOYED, Release, to_secret
 
 from tests.apiserver.objects import config_map, pod
 from tests.support.cli.cluster import Cluster

@@ -19,8 +19,8 @@ import pytest
 from steer import credential_checks
 from steersman import config
 from steersman.config import Context
-from steersman.pki import Authority
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from tests.apiserver.objects import config_map

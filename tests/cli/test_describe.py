@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 import yaml
-from steer.inspect import describe
+from steer.describe import describe
 from steersman import kinds
 from steersman.core.v1 import Event, Node, ResourceQuota
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver.objects import config_map, deployment, pod, service
 from tests.sdk import manifests

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import Node
-from steersman.pki import write_identity
 from steersman.rbac.v1 import Role, RoleBinding
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
 from tests.docs.programs import REPOSITORY

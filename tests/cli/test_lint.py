@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 import yaml
-from steer.inspect import offline_validation
+from steer.lint import offline_validation
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.validation import meta
 
 from apiserver import strategies

@@ -9,8 +9,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from steer.args.command_words import split_command
 from steer.interrupts import INTERRUPTED
+from steer.terminal.command_words import split_command
 
 from tests.support import simulated_platform
 from tests.support.cli.cluster import INTERRUPTIBLE, Cluster
@@ -21,7 +21,7 @@ IMPORT_EVERYTHING = """
 import importlib, pkgutil
 for package in ("grpcwire", "steersman", "steer"):
     for module in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
-        # The dashboard for several users is a service of the cluster. Textual chooses its modules by sys.platform.
+        # Textual chooses its modules by sys.platform.
         if not module.name.startswith(("steer.dashboard.__main__", "steer.ui.")):
             importlib.import_module(module.name)
 """

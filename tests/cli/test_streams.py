@@ -11,10 +11,10 @@ from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from steer.args import pods
 from steer.commands.port_forward import port_of, ports
 from steer.errors import CommandError
 from steer.output.sanitizer import Sanitizer
+from steer.selection import pods
 
 from tests.apiserver.objects import pod, service
 from tests.support.cli.cluster import Cluster

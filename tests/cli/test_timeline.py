@@ -6,10 +6,10 @@ import json
 from datetime import UTC, datetime
 from typing import Any
 
-from steer.inspect import timeline
+from steer.describe import timeline
 from steersman import kinds
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver.objects import config_map, pod
 from tests.support.cli.cluster import Cluster

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from steer.inspect import owner_tree
+from steer.describe import owner_tree
 from steersman.apps.v1 import Deployment, ReplicaSet
 from steersman.client import Api
 from steersman.core.v1 import Pod, Service

@@ -11,8 +11,8 @@ import threading
 from typing import Any
 
 import pytest
-from steer.args import wait_conditions
 from steer.errors import CommandError
+from steer.wait import wait_conditions
 from steersman.client import Api
 from steersman.core.v1 import Pod
 

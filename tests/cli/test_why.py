@@ -15,7 +15,7 @@ from steer.why import scheduling
 from steer.why.facts import Explanation, Facts, amount
 from steer.why.registry import diagnose
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver.objects import deployment, pod, service
 from tests.support.cli.cluster import Cluster

@@ -8,7 +8,7 @@ from steer.why.registry import diagnose
 from steersman import kinds, testing, until
 from steersman.clock import current_clock
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
-from steersman.rules.failover import OFF_TAINT
+from steersman.rules.nodes.failover import OFF_TAINT
 from steersman.testing import run_virtual
 
 from lab import lost_pods

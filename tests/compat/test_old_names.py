@@ -17,7 +17,7 @@ from steersman.core.v1 import ConfigMap, Pod, PodBindManyRequest
 from steersman.deprecated import names
 from steersman.pods import PodClient
 
-from nodeagent import command_line
+from nodeagent import flags
 from scheduler.columns.taints import NodeTaint
 from scheduler.model.pod import PodReader
 from scheduler.model.reasons import Reasons
@@ -79,6 +79,19 @@ def test_an_old_module_warns_at_its_import(name, monkeypatch):
     monkeypatch.delitem(sys.modules, name, raising=False)
     with warns(names.MODULES[name]):
         importlib.import_module(name)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [*names.MOVED.items(), ("steersman.cel.functions.lists", "steersman.rules.cel.functions.lists")],
+)
+def test_a_moved_module_warns_and_has_the_same_objects(old, new, monkeypatch):
+    quietly(old.rpartition(".")[0])
+    monkeypatch.delitem(sys.modules, old, raising=False)
+    with warns(new):
+        module = importlib.import_module(old)
+    public = {name: value for name, value in vars(importlib.import_module(new)).items() if not name.startswith("_")}
+    assert all(getattr(module, name) is value for name, value in public.items())
 
 
 def test_a_program_shows_the_warnings_with_its_own_lines():
@@ -248,7 +261,7 @@ def test_a_later_plugin_may_use_an_old_name_for_something_else():
 
 
 def test_the_node_agent_takes_its_old_flag_and_does_not_show_it():
-    parser = command_line.parser()
+    parser = flags.parser()
     with warns("--eviction-hard"):
         arguments = parser.parse_args(["--pressure-thresholds", "memory.available<1Gi"])
     assert arguments == parser.parse_args(["--eviction-hard", "memory.available<1Gi"])

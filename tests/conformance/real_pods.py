@@ -8,7 +8,7 @@ from typing import Any
 
 from steersman import errors
 from steersman.core.v1 import ContainerStatus, Pod
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 from steersman.rules.conditions import FINISHED
 from steersman.sync import Api
 from steersman.until import condition, deleted

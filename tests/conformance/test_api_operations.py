@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from steersman import kinds
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 from steersman.testing import ControlPlane
 
 from tests.conformance.behaviour import behaviour

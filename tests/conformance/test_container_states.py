@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import ContainerStatus, EphemeralContainer, Pod
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 
 from tests.conformance.behaviour import behaviour
 from tests.conformance.real_pods import FOREVER, RealPods, container, main_status, pod

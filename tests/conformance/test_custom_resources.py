@@ -13,7 +13,7 @@ from steersman import errors, until
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import ADDED, DELETED, MODIFIED, Api, ResourceClient
 from steersman.controller.informer import Informer, Key
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import JSON_PATCH, STRICT
 from steersman.rules.conditions import condition
 from steersman.testing import ControlPlane

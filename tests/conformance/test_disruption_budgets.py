@@ -7,7 +7,7 @@ import asyncio
 import pytest
 from steersman import errors
 from steersman.client import Api
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 from steersman.policy.v1 import PodDisruptionBudget
 from steersman.testing import ControlPlane
 

@@ -10,7 +10,7 @@ from steersman import errors, until
 from steersman.apps.v1 import ReplicaSet
 from steersman.client import Api
 from steersman.core.v1 import LimitRange, Node, Pod
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 from steersman.rules.conditions import condition
 from steersman.scheduling.v1 import PriorityClass
 from steersman.testing import ControlPlane

@@ -9,7 +9,7 @@ from steersman import errors
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import ConfigMap, Event, LimitRange, Node, Secret
 from steersman.events.v1 import Event as NewEvent
-from steersman.manifests.codec import decode
+from steersman.messages.codec import decode
 from steersman.resource import ResourceClient
 from steersman.scheduling.v1 import PriorityClass
 from steersman.testing import ControlPlane

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import aclosing
 
-from steersman import versions
+from steersman._client import versions
 from steersman.client import ADDED, DELETED, MODIFIED, Api
 from steersman.core.v1 import ConfigMap, ConfigMapList
 from steersman.meta.v1 import ListRequest

@@ -13,7 +13,7 @@ import pytest
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api, ResourceClient
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import JSON_PATCH
 from steersman.testing import ControlPlane
 

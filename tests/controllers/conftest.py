@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 from steersman.client import Api
-from steersman.pki import write_identity
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
 from controllers.node.controller import NodeSettings as NodeSettings

@@ -12,21 +12,21 @@ import pytest
 from steersman.client import Api
 from steersman.controller.manager import Manager
 from steersman.core.v1 import Node
-from steersman.node_channels import node_channels
-from steersman.renewal import CertificateFile
-from steersman.server import certificate_manager
-from steersman.server.certificate_manager import (
+from steersman.server.tls import TLSFiles
+
+from apiserver.bootstrap import Apiserver
+from apiserver.config import ApiserverSettings
+from apiserver.storage.memory import MemoryStorage
+from component_base.certificates import certificate_manager
+from component_base.certificates.certificate_manager import (
     API_CLIENT,
     KUBELET_CLIENT,
     KUBELET_SERVING,
     CertificateManager,
     renewing,
 )
-from steersman.server.tls import TLSFiles
-
-from apiserver.bootstrap import Apiserver
-from apiserver.config import ApiserverSettings
-from apiserver.storage.memory import MemoryStorage
+from component_base.certificates.renewal import CertificateFile
+from component_base.node_channels import node_channels
 from controllers.certificates.controller import CertificateController, CertificateSigner
 from controllers.certificates.renewer import CertificateRenewer
 from lab import certificates

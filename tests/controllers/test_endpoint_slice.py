@@ -16,9 +16,9 @@ from steersman import testing, until
 from steersman.client import Api
 from steersman.core.v1 import Node, Pod, Service
 from steersman.discovery.v1 import Endpoint, EndpointSlice
-from steersman.pod_identity import ACCOUNTS, MTLS
 from steersman.testing import run_virtual
 
+from component_base.certificates.pod_identity import ACCOUNTS, MTLS
 from controllers.endpoint_slice import plan as planning
 from controllers.endpoint_slice.controller import EndpointSliceController
 from controllers.endpoint_slice.distribution import Action, CreateSlice, DeleteSlice, UpdateSlice, distribute

@@ -7,7 +7,7 @@ from typing import Any
 from steersman import errors, kinds
 from steersman.client import Api
 from steersman.core.v1 import Namespace
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.sdk import manifests
 from tests.support.eventually import eventually

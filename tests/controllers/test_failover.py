@@ -9,9 +9,9 @@ from steersman import testing, until
 from steersman.apps.v1 import Deployment
 from steersman.clock import current_clock
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Pod, Service
-from steersman.rules import failover
 from steersman.rules.conditions import condition, is_ready, is_terminating, set_condition
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes import failover
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
 from steersman.testing import run_virtual
 
 from apiserver.admission.pods.default_toleration_seconds import DefaultTolerationSeconds

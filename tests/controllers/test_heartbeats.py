@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from steersman.coordination.v1 import Lease
-from steersman.rules.heartbeats import CONNECTED, EXPIRE_S, FENCED_AFTER_S, LOST
+from steersman.rules.nodes.heartbeats import CONNECTED, EXPIRE_S, FENCED_AFTER_S, LOST
 
 from controllers.node.heartbeats import HeartbeatMonitor
 

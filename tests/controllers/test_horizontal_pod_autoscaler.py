@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from steersman import errors, testing
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.autoscaling.v1 import Scale
 from steersman.autoscaling.v2 import HorizontalPodAutoscaler, MetricSpec
 from steersman.client import Api
@@ -30,7 +31,6 @@ from steersman.rules.conditions import condition, is_ready
 from steersman.rules.defaults.autoscaling import autoscaler as set_defaults
 from steersman.server.grpc_server import GrpcServer
 from steersman.testing import ControlPlane, run_virtual
-from steersman.transport import ChannelOptions, open_channel
 from typing_extensions import override
 
 from controllers.deployment.controller import DeploymentController

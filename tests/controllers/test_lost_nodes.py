@@ -12,8 +12,8 @@ from steersman import testing, until
 from steersman.clock import Clock
 from steersman.controller.manager import Manager
 from steersman.core.v1 import Node, Pod
-from steersman.rules.failover import is_replaceable
-from steersman.rules.heartbeats import AGENT_STOPPED, FAILOVER, FENCED
+from steersman.rules.nodes.failover import is_replaceable
+from steersman.rules.nodes.heartbeats import AGENT_STOPPED, FAILOVER, FENCED
 from steersman.testing import run_virtual
 
 from controllers.bootstrap import NAME, ControllerSettings, control

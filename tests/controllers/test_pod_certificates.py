@@ -7,8 +7,8 @@ from typing import Any
 from cryptography import x509
 from steersman import errors
 from steersman.client import Api
-from steersman.pod_identity import SIGNER, TRUST_BUNDLE
 
+from component_base.certificates.pod_identity import SIGNER, TRUST_BUNDLE
 from tests.support.apiserver.credentials import requested
 from tests.support.controllers.certificates import answered
 from tests.support.eventually import eventually

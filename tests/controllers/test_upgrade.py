@@ -6,7 +6,7 @@ import base64
 import steersman
 from steersman import errors, kinds, testing
 from steersman.custom_resources import discovery
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.defaults import pod as pod_defaults
 
 from tests.support.stored_objects import control_plane_on, each_release, sample_of, storage_of

@@ -8,14 +8,14 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from steer.dashboard.data.live_kinds import LiveKinds
 from steer.dashboard.methods import methods
 from steer.dashboard.server import Dashboard, OneUser, port_of
-from steer.dashboard.sessions import Sessions
-from steer.views.live_kinds import LiveKinds
 from steersman import config
 from steersman.server.tls import browser_context
 from steersman.testing import ControlPlane
 
+from addons.dashboard.sessions import Sessions
 from tests.support.dashboard.site import SECRET, Shared, Site
 from tests.support.dashboard.site import plane as plane
 from tests.support.identity import create_identity

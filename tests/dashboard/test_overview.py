@@ -84,7 +84,7 @@ async def test_an_unready_pod_does_not_hide_a_wrong_target_port(site):
 
 
 async def test_problems_have_their_cause(site, monkeypatch):
-    monkeypatch.setattr("steer.views.overview.PATIENCE_S", 0.4)
+    monkeypatch.setattr("steer.dashboard.data.overview.PATIENCE_S", 0.4)
     await create(site, CLAIM)
     await summaries(site, "Workloads", lambda found: "insufficient cpu" in found.get("large", {}).get("problem", ""))
     problems, _ = await overview(site, lambda problems, _: "lost" in problems)

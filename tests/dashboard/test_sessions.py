@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 
 import pytest
-from steer.dashboard import sessions
 from websockets.exceptions import ConnectionClosedError, InvalidStatus
 
+from addons.dashboard import sessions
 from tests.support.dashboard.site import Shared
 
 

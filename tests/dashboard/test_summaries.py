@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steer.views.live_kinds import LiveKinds
-from steer.views.nodes import nodes
-from steer.views.workloads import workloads
+from steer.dashboard.data.live_kinds import LiveKinds
+from steer.dashboard.data.nodes import nodes
+from steer.dashboard.data.workloads import workloads
 from steersman import errors, until
 from steersman.dashboard.v1 import SummaryRequest
 from steersman.manifests import files

@@ -23,7 +23,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 
 from host.runtime import images
 from host.subprocesses import run

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from steersman import transport
+from steersman._base import transport
 
 from tests.e2e.cluster import world
 from tests.support.eventually import eventually_sync

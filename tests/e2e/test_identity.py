@@ -12,7 +12,7 @@ from steersman import errors
 from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.core.v1 import Node, Pod
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from lab.certificates import admin_context
 from tests.e2e.cluster import World

@@ -8,9 +8,10 @@ import subprocess
 import sys
 
 import pytest
-from steersman import config, formats
+from steersman import config
+from steersman._base import formats
+from steersman._base.formats import UnsupportedFormat
 from steersman.config import ConfigError, Context
-from steersman.formats import UnsupportedFormat
 
 from lab import state_file
 from lab.layout import ROOT_VARIABLE, Lab

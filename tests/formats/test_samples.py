@@ -21,12 +21,13 @@ import grpc
 import pytest
 from cryptography import x509
 from etcd import rpc_pb2 as pb
-from steer.packages import release_history
-from steer.packages.release import SUPERSEDED
-from steersman import config, formats, testing
+from steer.helm import release_history
+from steer.helm.release import SUPERSEDED
+from steersman import config, testing
+from steersman._base import formats
+from steersman._base.formats import Format, UnsupportedFormat
 from steersman.config import ConfigError, Context
 from steersman.core.v1.secret_pb2 import Secret
-from steersman.formats import Format, UnsupportedFormat
 from steersman.server.run import StartError
 
 from addons.image_cache.images import Images

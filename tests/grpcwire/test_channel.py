@@ -23,8 +23,8 @@ from grpcwire.http2 import connection, frames
 from grpcwire.http2.frames import ErrorCode, frame
 from grpcwire.http2.headers import read_timeout
 from grpcwire.server.server_connection import ServerConnection
-from steersman.pki import Authority, write_identity
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles, client_context
 
 from tests.store.process import free_port

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import grpc
 import pytest
-from steersman.pki import Authority, write_identity
 from steersman.server.grpc_server import BindError, GrpcServer, SharedSockets
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFileError, TLSFiles, client_context, identity_of
 
 from tests.support.echo_server import SERVICE

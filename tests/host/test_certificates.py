@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from cryptography import x509
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from host.certificates import IdentityFile, issue
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from host.membership import join
 from host.membership.discovery import WrongCluster, check_server, select_authority

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 import steersman
-from steer.packages.helm import PROGRAM as HELM
-from steersman.pki import Authority
+from steer.helm.helm import PROGRAM as HELM
+from steersman.server.pki import Authority
 
 from host.membership.join_token import JoinToken, point
 from tests.host.computers import Computer, computers, copy_current_build, earlier_build, run_at_switch
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(900)]
 ROOT = Path(__file__).resolve().parent.parent.parent
 EXAMPLE = ROOT / "examples" / "web.yaml"
 CHART = Path(__file__).with_name("chart")
-PLAIN_HELM = ROOT / "tests" / "cli" / "packages" / "plain_helm.sh"
+PLAIN_HELM = ROOT / "tests" / "cli" / "helm" / "plain_helm.sh"
 NGINX_MODULES = "/usr/lib/nginx/modules"
 
 

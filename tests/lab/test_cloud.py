@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from steersman import errors
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.cloud.v1 import (
     INSTANCE_STATE_RUNNING,
     INSTANCE_STATE_SHUT_DOWN,
@@ -22,7 +23,6 @@ from steersman.cloud.v1 import (
     NodeReference,
 )
 from steersman.server.tls import client_context
-from steersman.transport import ChannelOptions, open_channel
 
 from controllers.cloud.provider_client import ProviderClient
 from host.load_balancers import PoolExhausted

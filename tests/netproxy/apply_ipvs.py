@@ -12,7 +12,7 @@ import sys
 
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.server import logs
 
 from netproxy.host.iptables import Iptables

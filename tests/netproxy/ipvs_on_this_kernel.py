@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pytest
 from google.protobuf.message import Message
 from steersman.core.v1 import Service
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from netproxy.rules.options import IpvsScheduler
 from tests.netproxy.namespaces import Host, world

@@ -12,7 +12,7 @@ import yaml
 from hypothesis import given, settings
 from steersman.core.v1 import Node, Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from netproxy.rules import chain_names, transaction
 from netproxy.rules.arguments import AddressArgument, Chain

@@ -9,7 +9,7 @@ import pytest
 from steersman.clock import RealClock
 from steersman.core.v1 import Pod
 from steersman.networking.v1 import NetworkPolicy
-from steersman.selectors import Selector
+from steersman.rules.selectors import Selector
 from steersman.testing import ControlPlane
 
 from netproxy.policy import enforcer

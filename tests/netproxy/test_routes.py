@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from steersman.rules.round_trips import POD_ROUTES
+from steersman.rules.nodes.round_trips import POD_ROUTES
 from steersman.testing import ControlPlane
 
 from netproxy.host.network import announced_uplinks, enable_forwarding

@@ -13,10 +13,10 @@ from cryptography.hazmat.primitives import serialization
 from steersman.certificates.v1 import ClusterTrustBundle
 from steersman.client import Api
 from steersman.core.v1 import Node, Pod
-from steersman.manifests import codec
-from steersman.pki import Authority
-from steersman.pod_identity import SIGNER
+from steersman.messages import codec
+from steersman.server.pki import Authority
 
+from component_base.certificates.pod_identity import SIGNER
 from nodeagent.pod.config.downward_api import NodeFacts
 from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.volume_files import CertificatePlace, Credential, VolumeSources, files_of

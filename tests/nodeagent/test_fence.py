@@ -13,7 +13,7 @@ from typing import Any, cast
 import pytest
 from steersman.clock import RealClock
 from steersman.core.v1 import Pod
-from steersman.rules.heartbeats import FAILOVER, FENCE_S, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCE_S, FENCED
 
 from nodeagent.fence import watchdog
 from nodeagent.fence.fence import Fence, write_pods

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from steersman.server.run import StartError
 
-from nodeagent.command_line import agent_config, parser
+from nodeagent.flags import agent_config, parser
 
 
 def parsed(*arguments: str) -> object:

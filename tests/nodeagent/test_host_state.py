@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from prometheus_client import CollectorRegistry
 from steersman.core.v1.node_pb2 import NodeCondition
-from steersman.server.metrics import MetricsServer
 
+from component_base.metrics import MetricsServer
 from nodeagent.pod.config.dns import ResolverConfig, without_loopback
 from nodeagent.usage.machine import node_cgroup
 from tests.nodeagent.cluster import NODE, Cluster

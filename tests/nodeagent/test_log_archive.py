@@ -15,7 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from steersman.core.v1 import PodSearchLogsRequest, PodSearchLogsResponse
-from steersman.patterns import compile_pattern
+from steersman.rules.patterns import compile_pattern
 
 from nodeagent.log_archive import retention
 from nodeagent.log_archive.matcher import Matcher

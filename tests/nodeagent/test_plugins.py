@@ -14,7 +14,7 @@ import pytest
 from steersman.clock import RealClock
 from steersman.core.v1 import Node
 from steersman.errors import NotFound
-from steersman.rules.csi_volumes import WITH_SIDECARS
+from steersman.rules.volumes.csi_volumes import WITH_SIDECARS
 from steersman.server.grpc_server import GrpcServer
 from steersman.storage.v1 import CSINode
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 from steersman.core.v1 import Node
-from steersman.rules.round_trips import ANNOTATION, decode, differ, encode
+from steersman.rules.nodes.round_trips import ANNOTATION, decode, differ, encode
 from steersman.testing import control_plane
 
 from nodeagent.node import round_trips

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from steersman.clock import RealClock
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules.static_pods import HASH, MIRROR
+from steersman.rules.pods.static_pods import HASH, MIRROR
 
 from nodeagent.sources.manifest_folder import ManifestFolder
 from tests.nodeagent.cluster import NODE, Cluster

@@ -12,10 +12,10 @@ from typing import Any
 import csi
 import pytest
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Secret
-from steersman.rules.csi_volumes import attachment_name
-from steersman.server import mounts
+from steersman.rules.volumes.csi_volumes import attachment_name
 from steersman.storage.v1 import CSIDriver, VolumeAttachment
 
+from component_base import mounts
 from tests.nodeagent.cluster import Cluster
 from tests.nodeagent.machine import Machine
 from tests.support.csi_driver import StubDriver

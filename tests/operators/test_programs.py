@@ -11,7 +11,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from lab import network
 from tests.e2e.cluster import EXAMPLE, command_of, cut_power, world

@@ -18,9 +18,9 @@ from typing import Any, Protocol
 from steersman import errors, kinds
 from steersman.controller.informer import Informer
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import MERGE_PATCH
-from steersman.pki import key_pem, new_key
+from steersman.server.pki import key_pem, new_key
 
 from tests.scheduler.control_plane import ControlPlane
 from tests.support.eventually import eventually_sync

@@ -14,7 +14,7 @@ from steersman import config, errors
 from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.core.v1 import Namespace
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 

@@ -6,7 +6,7 @@ import itertools
 from typing import Any
 
 from steersman.core.v1 import Node, Pod
-from steersman.manifests import codec
+from steersman.messages import codec
 
 _numbers = itertools.count(1)
 

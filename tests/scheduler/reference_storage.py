@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from steersman import quantity
 from steersman.core.v1 import Node, PersistentVolume, PersistentVolumeClaim, Pod
-from steersman.rules.persistent_volumes import BIND_COMPLETED, SELECTED_NODE
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, SELECTED_NODE
 from steersman.storage.v1 import CSINode, StorageClass
 
 from tests.scheduler.reference import World, requirement_holds, selected

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
-from steersman.manifests import codec
-from steersman.rules.persistent_volumes import BIND_COMPLETED, SELECTED_NODE
+from steersman.messages import codec
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, SELECTED_NODE
 from steersman.storage.v1 import CSIDriver, CSINode, CSIStorageCapacity, StorageClass, VolumeAttachment
 
 HOSTNAME = "kubernetes.io/hostname"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 from steersman.core.v1 import Node, Pod, Service
-from steersman.rules.round_trips import ANNOTATION, TALKS_TO
+from steersman.rules.nodes.round_trips import ANNOTATION, TALKS_TO
 
 from scheduler.plugins.node_latency import NodeLatency
 from tests.scheduler.objects import node, pod

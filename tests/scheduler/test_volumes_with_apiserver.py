@@ -10,7 +10,7 @@ import pytest
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import PersistentVolumeClaim, Pod
-from steersman.rules.persistent_volumes import BIND_COMPLETED, BOUND_BY_CONTROLLER, SELECTED_NODE
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, BOUND_BY_CONTROLLER, SELECTED_NODE
 
 from tests.scheduler.control_plane import ControlPlane
 from tests.scheduler.objects import node, pod

@@ -11,7 +11,8 @@ from steersman import config
 from steersman.client import Api
 from steersman.config import Context
 from steersman.discovery.v1 import EndpointSlice
-from steersman.server.apiserver_addresses import SERVERS_MAX, ApiserverAddresses
+
+from component_base.apiserver_addresses import SERVERS_MAX, ApiserverAddresses
 
 
 def endpoints(*addresses: str) -> EndpointSlice:

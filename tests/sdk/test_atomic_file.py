@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from tests.support import simulated_platform
 

@@ -9,7 +9,7 @@ import pytest
 from steer.columns.registry import cells, columns, order
 from steersman import kinds
 from steersman.batch.v1 import Job
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.sdk import manifests
 

@@ -10,6 +10,7 @@ from itertools import pairwise
 
 import pytest
 from steersman import errors, testing, until
+from steersman._base.retry import Bucket
 from steersman.client import Api
 from steersman.controller import finalizers
 from steersman.controller.controller import Result
@@ -19,7 +20,6 @@ from steersman.controller.manager import Manager
 from steersman.core.v1 import ConfigMap, Namespace, Pod, Secret
 from steersman.meta.v1 import OwnerReference
 from steersman.rbac.v1 import ClusterRoleBinding
-from steersman.retry import Bucket
 from steersman.rules.conditions import is_terminating
 from steersman.testing import run_virtual
 from structlog.testing import capture_logs

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 from steersman import kinds
 from steersman.apps.v1 import ControllerRevision, StatefulSet
-from steersman.manifests import codec, files
+from steersman.manifests import files
+from steersman.messages import codec
 
 from tests.sdk import manifests
 from tests.sdk.manifests.loss import lost, way_and_back

@@ -8,9 +8,11 @@ from pathlib import Path
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from steersman._yaml import text
 from steersman.apps.v1 import Deployment
 from steersman.core.v1 import ConfigMap, ContainerStatus, Pod, Secret, Service
-from steersman.manifests import codec, files, text
+from steersman.manifests import files
+from steersman.messages import codec
 
 EXAMPLES = Path(__file__).resolve().parent.parent.parent / "examples"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 
 from steersman.core.v1 import Node, NodeSelectorTerm, PodSpec
-from steersman.rules.node_affinity import NAME_FIELD, NodeFilter
+from steersman.rules.pods.node_affinity import NAME_FIELD, NodeFilter
 
 
 def term(source: random.Random) -> NodeSelectorTerm:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from steersman.rules.pod_resources import combine
+from steersman.rules.pods.pod_resources import combine
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import Pod
-from steersman.rules import pod_security
+from steersman.rules.pods import pod_security
 
 from tests.support.messages import fill
 

@@ -6,10 +6,10 @@ import inspect
 from datetime import UTC, datetime
 
 import steersman
+from steersman._client.object_list import ROWS_MAX, ObjectList
 from steersman.coordination.v1 import Lease
 from steersman.core.v1 import ConfigMap, Container, Pod, ServicePort, Volume
 from steersman.meta.v1 import ManagedFieldsEntry, ObjectMeta
-from steersman.object_list import ROWS_MAX, ObjectList
 
 
 def pod(name: str) -> Pod:

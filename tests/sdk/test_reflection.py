@@ -7,7 +7,7 @@ from google.protobuf import descriptor_pool, json_format, message_factory
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.server.grpc_server import GrpcServer
 
 from tests.sdk import manifests

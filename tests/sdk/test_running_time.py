@@ -6,9 +6,9 @@ import asyncio
 import time
 
 import pytest
+from steersman._base.running_time import STALL_SHARE, RunningTimeout
 from steersman.clock import RealClock
 from steersman.controller.leader_election import LeaderElection, LeaderElector
-from steersman.running_time import STALL_SHARE, RunningTimeout
 from steersman.testing import control_plane, run_virtual
 
 from tests.support.eventually import eventually

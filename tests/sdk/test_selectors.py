@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from steersman import selectors
 from steersman.meta.v1 import LabelSelector
-from steersman.selectors import SelectorError
+from steersman.rules import selectors
+from steersman.rules.selectors import SelectorError
 
 
 @pytest.mark.parametrize(

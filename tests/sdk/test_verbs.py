@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 from steersman import config, connect, errors, testing, until
+from steersman._client.arguments import patch_json, selector_text
 from steersman.apps.v1 import Deployment
-from steersman.arguments import patch_json, selector_text
 from steersman.core.v1 import ConfigMap, Container, Pod
 from steersman.resource import RESTARTED
 from steersman.streams.lines import LINE_BYTES_MAX, lines_of

@@ -11,10 +11,11 @@ from pathlib import Path
 
 import pytest
 from prometheus_client import CollectorRegistry, Counter
-from steersman.pki import Authority, write_identity
-from steersman.server import metrics
-from steersman.server.metrics import MetricsServer
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles
+
+from component_base import metrics
+from component_base.metrics import MetricsServer
 
 
 class Site:

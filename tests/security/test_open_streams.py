@@ -12,8 +12,8 @@ from steersman import auth_reviews, errors
 from steersman.client import Api
 from steersman.core.v1 import Node
 from steersman.core.v1.pod_pb2 import PodExecRequest, PodExecResponse
-from steersman.pki import write_identity
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
 from apiserver.rpc.open_streams import USER_MAX

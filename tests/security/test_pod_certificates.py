@@ -7,9 +7,9 @@ from steersman import errors
 from steersman.certificates.v1 import PodCertificateRequest
 from steersman.client import Api, connect
 from steersman.config import Context
-from steersman.pki import key_pem
-from steersman.pod_identity import SIGNER
+from steersman.server.pki import key_pem
 
+from component_base.certificates.pod_identity import SIGNER
 from nodeagent.volumes import private_keys
 from tests.apiserver import access
 from tests.support.apiserver.credentials import requested

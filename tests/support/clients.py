@@ -7,7 +7,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from steersman.pki import key_pem, new_key
+from steersman.server.pki import key_pem, new_key
 
 from tests.scheduler.control_plane import ControlPlane
 

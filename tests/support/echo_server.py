@@ -10,7 +10,7 @@ from typing import Any
 import grpc
 import pytest
 from grpcwire.client.channel import Channel, ChannelOptions
-from steersman import transport
+from steersman._base import transport
 from steersman.server.grpc_server import GrpcServer
 
 SERVICE = "example.Echo"

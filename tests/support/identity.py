@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from pathlib import Path
 
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles
 
 

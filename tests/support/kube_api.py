@@ -10,8 +10,8 @@ from steersman.authentication.v1 import TokenRequest
 from steersman.client import open_channel
 from steersman.config import Context
 from steersman.core.v1 import ServiceAccount, ServiceAccountTokenRequest
-from steersman.pki import write_identity
 from steersman.rbac.v1 import ClusterRoleBinding
+from steersman.server.pki import write_identity
 from steersman.server.tls import browser_context
 
 from addons.kube_api import bootstrap, listener

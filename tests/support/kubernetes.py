@@ -12,7 +12,7 @@ from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 
 from tests.support.eventually import eventually_sync
 from tests.support.free_port import free_port

@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from steersman import errors
+from steersman._base.transport import ChannelOptions, open_channel
 from steersman.cloud.v1 import (
     INSTANCE_STATE_RUNNING,
     CreateRouteRequest,
@@ -27,7 +28,6 @@ from steersman.cloud.v1 import (
 from steersman.cloud_provider import SERVICE, CloudProvider, handler
 from steersman.core.v1 import LoadBalancerStatus
 from steersman.server.grpc_server import GrpcServer
-from steersman.transport import ChannelOptions, open_channel
 from typing_extensions import override
 
 from controllers.cloud.provider_client import ProviderClient

@@ -6,9 +6,9 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import pytest
+from steer.dashboard.data.live_kinds import LiveKinds
 from steer.ui.app import ClusterApp
 from steer.ui.screens import TableScreen
-from steer.views.live_kinds import LiveKinds
 from steersman import testing, until
 from steersman.core.v1 import Namespace
 from steersman.manifests import files

@@ -9,7 +9,7 @@ from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.informer import Informer, Key
 from steersman.core.v1 import Secret
-from steersman.pki import key_pem, new_key
+from steersman.server.pki import key_pem, new_key
 
 from addons.ingress.acme import client
 from addons.ingress.acme.certificate_requests import CertificateRequest

@@ -10,7 +10,7 @@ from typing import Any
 from cryptography import x509
 from steersman.core.v1 import Secret
 from steersman.networking.v1 import Ingress
-from steersman.pki import renewal_time
+from steersman.server.pki import renewal_time
 
 from addons.ingress.acme.issuers import CLUSTER
 from addons.ingress.annotations import HOST

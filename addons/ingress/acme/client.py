@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
-from steersman.pki import alternative_names, key_pem, new_key, signing_request
+from steersman.server.pki import alternative_names, key_pem, new_key, signing_request
 
 from addons.ingress.acme.issuers import Issuer
 

@@ -13,6 +13,7 @@ from typing import Any
 
 import structlog
 from steersman import errors
+from steersman._base.retry import Backoff, Bucket
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.controller import Controller, Result
@@ -20,8 +21,7 @@ from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer, Key
 from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.core.v1 import ConfigMap, Secret
-from steersman.pki import AuthorityError
-from steersman.retry import Backoff, Bucket
+from steersman.server.pki import AuthorityError
 
 from addons.ingress.acme import client, issuers
 from addons.ingress.acme.accounts import Accounts

@@ -9,7 +9,7 @@ from steersman import errors
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1 import Secret
-from steersman.pki import Authority, key_pem, renewal_time
+from steersman.server.pki import Authority, key_pem, renewal_time
 
 from addons.ingress.gateway_api.references import TLS_TYPE
 

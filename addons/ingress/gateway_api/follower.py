@@ -10,14 +10,14 @@ from typing import Any
 
 import structlog
 from steersman import errors, kinds
+from steersman._yaml.text import load_file
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
 from steersman.clock import Clock, to_timestamp
 from steersman.controller.informer import Informer, Key
 from steersman.custom_resources import discovery
 from steersman.custom_resources.kind import CustomKind
-from steersman.manifests import codec
-from steersman.manifests.text import load_file
+from steersman.messages import codec
 
 from addons.ingress.gateway_api.attachment import KINDS, Attachments, GatewayObjects, attach
 from addons.ingress.gateway_api.listeners import Gateway

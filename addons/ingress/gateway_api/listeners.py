@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import LabelSelector
-from steersman.selectors import EVERYTHING, NOTHING, Selector, SelectorError, of_message
+from steersman.rules.selectors import EVERYTHING, NOTHING, Selector, SelectorError, of_message
 
 from addons.ingress.annotations import HOST
 from addons.ingress.gateway_api.references import GROUP, Problem, References

@@ -13,11 +13,11 @@ from envoy.route_pb2 import RouteConfiguration
 from google.protobuf.any_pb2 import Any as PackedAny
 from google.protobuf.message import Message
 from steersman.controller.informer import Key
-from steersman.pod_identity import spiffe_id, uses_mtls
 
 from addons.ingress.backends import Backends
 from addons.ingress.routes import Backend, Route
 from addons.ingress.xds import resources, targets
+from component_base.certificates.pod_identity import spiffe_id, uses_mtls
 
 _PREFIX = "type.googleapis.com/"
 CLUSTERS, ENDPOINTS, LISTENERS, ROUTES = (

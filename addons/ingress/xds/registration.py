@@ -6,12 +6,13 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 import structlog
-from steersman import errors, xds
+from steersman import errors
+from steersman._client import xds
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1 import Service
 from steersman.discovery.v1 import EndpointSlice
-from steersman.rules.ip_families import family_of
+from steersman.rules.services.ip_families import family_of
 
 from addons.ingress.backends import SERVICE_LABEL
 

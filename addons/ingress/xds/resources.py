@@ -20,8 +20,8 @@ from envoy.tls_pb2 import (
     UpstreamTlsContext,
 )
 from google.protobuf.wrappers_pb2 import BoolValue
+from steersman._client.xds import CERTIFICATE_PROVIDER
 from steersman.server.flags import split_host_port
-from steersman.xds import CERTIFICATE_PROVIDER
 
 from addons.ingress.routes import Route
 

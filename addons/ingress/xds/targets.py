@@ -10,10 +10,10 @@ from __future__ import annotations
 import re
 from ipaddress import ip_address
 
+from steersman._client.xds import SERVER_PREFIX
 from steersman.controller.informer import Key
 from steersman.core.v1 import Service
 from steersman.server.flags import split_host_port
-from steersman.xds import SERVER_PREFIX
 
 from addons.ingress.routes import Backend
 

@@ -7,9 +7,10 @@ from typing import Any, TypeVar
 
 import orjson
 from google.protobuf.message import DecodeError, Message
+from steersman._yaml import text
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.custom_resources.kind import PACKAGE
-from steersman.manifests import codec, text
+from steersman.messages import codec
 
 from addons.kube_api.encoding import go_structs, schema_props, wire
 from addons.kube_api.encoding.status import BadRequest, Failure

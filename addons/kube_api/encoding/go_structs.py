@@ -10,7 +10,7 @@ from functools import cache
 
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from google.protobuf.message import Message
-from steersman.manifests import codec
+from steersman.messages import codec
 
 TIMESTAMP = "google.protobuf.Timestamp"
 _NAMES = frozenset(

@@ -1,6 +1,6 @@
 """Built-in objects as Go writes them in JSON.
 
-Unlike `steersman.manifests.codec`, it writes empty structs and all digits of a MicroTime, and it is four times as fast:
+Unlike `steersman.messages.codec`, it writes empty structs and all digits of a MicroTime, and it is four times as fast:
 each message type gets a table of converters once.
 """
 
@@ -17,7 +17,7 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 from google.protobuf.timestamp_pb2 import Timestamp
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from addons.kube_api.encoding.go_structs import TIMESTAMP, structs_of
 

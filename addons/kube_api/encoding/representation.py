@@ -9,8 +9,9 @@ from datetime import UTC, datetime
 import orjson
 from google.protobuf.message import Message
 from steer.columns import registry as columns
+from steersman._yaml import text
 from steersman.kinds import Kind
-from steersman.manifests import codec, text
+from steersman.messages import codec
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -36,7 +36,7 @@ def kubeconfig(ctx: click.Context, file: str | None) -> None:
     kube-api is needed only for programs in pods.
     """
     from steersman import config
-    from steersman.manifests.text import dump
+    from steersman._yaml.text import dump
 
     from addons.kube_api.personal import kubeconfig as files
 
@@ -75,7 +75,7 @@ def proxy(ctx: click.Context, words: tuple[str, ...], port: int) -> None:
         raise CommandError(f"unexpected argument {words[0]!r}; to reach a Service, use steer port-forward", USAGE)
 
     async def work(api: Api) -> None:
-        from steersman import versions
+        from steersman._client import versions
         from steersman.server import logs
         from steersman.server.run import StartError
 

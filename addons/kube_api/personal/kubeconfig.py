@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from steer.errors import CommandError
-from steersman import atomic_file
+from steersman._base import atomic_file
+from steersman._yaml.text import SyntaxProblem, UnreadableText, dump, load_file
 from steersman.config import Context
-from steersman.manifests.text import SyntaxProblem, UnreadableText, dump, load_file
-from steersman.pki import AUTHORITY_DAYS, Authority, write_private
+from steersman.server.pki import AUTHORITY_DAYS, Authority, write_private
 
 from addons.kube_api.personal import credential
 from addons.kube_api.personal.profile import HOST, Profile

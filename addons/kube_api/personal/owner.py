@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import cast
 
 from steersman import errors
+from steersman._base.transport import Channel
 from steersman.client import Api
-from steersman.transport import Channel
 
 from addons.kube_api.callers import Caller, Session, impersonation
 

@@ -9,8 +9,8 @@ import grpc
 import orjson
 from aiohttp import web
 from steersman import errors
+from steersman._client.versions import KUBERNETES
 from steersman.authentication.v1 import TokenIssuer
-from steersman.versions import KUBERNETES
 
 from addons.kube_api.callers import Caller
 from addons.kube_api.encoding.bodies import JSON

@@ -11,7 +11,7 @@ import steersman
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from steer.output import schema as documentation
 from steersman.custom_resources.kind import CustomKind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 from addons.kube_api.encoding import wire

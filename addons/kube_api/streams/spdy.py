@@ -12,7 +12,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
-from steersman.server.spdy_dictionary import DICTIONARY
+from component_base.spdy_dictionary import DICTIONARY
 
 STREAMS_MAX, HEADER_BYTES_MAX, CHUNK_BYTES, CHUNKS_QUEUED = 512, 16 * 1024, 32 * 1024, 4
 _CONTROL, _VERSION, _FIN = 0x8000_0000, 3, 1

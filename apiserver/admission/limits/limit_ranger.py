@@ -9,7 +9,7 @@ from typing import Any
 from steersman import quantity
 from steersman.core.v1.limit_range_pb2 import LimitRange
 from steersman.rules import quota
-from steersman.rules.qos import qos_class
+from steersman.rules.pods.qos import qos_class
 from typing_extensions import override
 
 from apiserver import errors

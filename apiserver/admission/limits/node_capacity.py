@@ -13,7 +13,7 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from steersman.selectors import IN, Requirement, Selector
+from steersman.rules.selectors import IN, Requirement, Selector
 from typing_extensions import override
 
 from apiserver import errors

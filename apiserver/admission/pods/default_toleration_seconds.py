@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from steersman.core.v1 import Pod
-from steersman.rules import failover
-from steersman.rules.failover import IMMEDIATE_EVICTION, NOT_READY, UNREACHABLE, default_toleration
-from steersman.rules.heartbeats import is_fenced
+from steersman.rules.nodes import failover
+from steersman.rules.nodes.failover import IMMEDIATE_EVICTION, NOT_READY, UNREACHABLE, default_toleration
+from steersman.rules.nodes.heartbeats import is_fenced
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules import pod_security
-from steersman.rules.pod_security import PREFIX, PRIVILEGED
+from steersman.rules.pods import pod_security
+from steersman.rules.pods.pod_security import PREFIX, PRIVILEGED
 from typing_extensions import override
 
 from apiserver import errors

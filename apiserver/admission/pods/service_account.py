@@ -7,7 +7,7 @@ from typing import Any
 from steersman.core.v1 import ObjectFieldSelector, ProjectedVolumeSource, Volume, VolumeMount
 from steersman.core.v1.service_account_pb2 import ServiceAccount
 from steersman.meta.v1.requests_pb2 import WriteOptions
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.pods.static_pods import MIRROR
 from typing_extensions import override
 
 from apiserver import errors

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from steersman.cel.errors import EvaluationError
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import requests_pb2
 from steersman.rules.admission.binding import Binding
 from steersman.rules.admission.match_conditions import ConditionError
+from steersman.rules.cel.errors import EvaluationError
 from steersman.rules.validation.admission.admission_policy import JSON_PATCH
 from typing_extensions import override
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from steersman import kinds
 from steersman.rules.admission.request import ReviewedRequest
-from steersman.selectors import of_message
+from steersman.rules.selectors import of_message
 
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector

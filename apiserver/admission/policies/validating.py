@@ -20,8 +20,8 @@ from apiserver.registry.registry import Registry
 from apiserver.watchcache.cache import WatchCache
 
 if TYPE_CHECKING:
-    from steersman.cel.functions.authorizer import AccessQuestion
     from steersman.rules.admission.validating_policy import PolicyViolation, ValidatingPolicy, Verdict
+    from steersman.rules.cel.functions.authorizer import AccessQuestion
 
 DENY, WARN, AUDIT = "Deny", "Warn", "Audit"
 POLICIES = "steersman.admissionregistration.v1.ValidatingAdmissionPolicies"

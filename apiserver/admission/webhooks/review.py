@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.admission.request import CONNECT, CREATE, DELETE, UPDATE, ReviewedRequest
 
 from apiserver.webhooks.caller import InvalidAnswer

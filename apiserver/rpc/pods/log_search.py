@@ -10,18 +10,18 @@ from typing import Any
 
 import grpc
 from google.protobuf.message import DecodeError
-from steersman import selectors
 from steersman.core.v1.pod_log_search_pb2 import PodLogLine, PodSearchLogsRequest, PodSearchLogsResponse
 from steersman.metrics.v1.unanswered_pb2 import Unanswered
-from steersman.node_channels import NodeChannel, address_of
-from steersman.patterns import compile_pattern
+from steersman.rules import selectors
 from steersman.rules.conditions import condition
+from steersman.rules.patterns import compile_pattern
 
 from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.watchcache.watcher import WatchSelector
+from component_base.node_channels import NodeChannel, address_of
 
 _SEARCH = "/steersman.nodeagent.v1.Logs/Search"
 PATTERN_BYTES_MAX = 1000

@@ -7,7 +7,6 @@ from typing import Any
 
 import grpc
 from steersman.clock import Clock
-from steersman.node_channels import NodeChannel
 
 from apiserver.registry.registry import Registry
 from apiserver.rpc.pipeline import RequestPipeline
@@ -16,6 +15,7 @@ from apiserver.rpc.pods.eviction import EvictionHandlers
 from apiserver.rpc.pods.log_search import LogSearchHandlers
 from apiserver.rpc.pods.streams import StreamHandlers
 from apiserver.rpc.pods.subresources import PodPartHandlers
+from component_base.node_channels import NodeChannel
 
 PODS = "steersman.core.v1.Pods"
 NODES = "steersman.core.v1.Nodes"

@@ -7,13 +7,13 @@ from typing import Any
 
 import grpc
 from steersman.core.v1.pod_pb2 import PodAttachRequest, PodExecRequest, PodLogsRequest, PodPortForwardRequest
-from steersman.node_channels import NodeChannel, address_of
 
 from apiserver import errors
 from apiserver.admission.plugin import CONNECT, WriteAttributes
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.rpc.pipeline import RequestPipeline
+from component_base.node_channels import NodeChannel, address_of
 
 _STREAMS = "/steersman.nodeagent.v1.Streams/"
 

@@ -49,7 +49,7 @@ def pairs(labels: Any) -> str:
 
 def label_selector(message: Any) -> str:
     """Format a `LabelSelector` as `a=b,c in (d,e)`."""
-    from steersman import selectors
+    from steersman.rules import selectors
 
     expressions = selectors.of_message(type(message)(match_expressions=message.match_expressions))
     parts = [pairs(message.match_labels) if message.match_labels else "", str(expressions)]

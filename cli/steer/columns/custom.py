@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any
 
 from steersman.custom_resources.kind import CustomKind
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from steer.columns.cells import AGE, NAME, Column, duration
 from steer.output import jsonpath

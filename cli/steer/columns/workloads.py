@@ -6,8 +6,8 @@ from datetime import datetime
 from typing import Any
 
 from steersman.clock import from_timestamp
-from steersman.rules.autoscaling import part_of
 from steersman.rules.conditions import job_end
+from steersman.rules.workloads.autoscaling import part_of
 
 from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, duration, images, label_selector, pairs
 

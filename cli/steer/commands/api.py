@@ -10,9 +10,9 @@ from typing import Any, TypeVar
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import Command, Group
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command, Group
 from steer.output import printers
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -238,7 +238,7 @@ def descriptors(file: Path) -> None:
     It contains the comments and all imports. Prints the names of the API's files, as protoc takes them; - writes the
     descriptor set to standard output instead. This needs no server.
     """
-    from steersman import descriptors as api_descriptors
+    from steersman.messages import descriptors as api_descriptors
 
     content = api_descriptors.serialized()
     if str(file) == "-":

@@ -5,10 +5,10 @@ from __future__ import annotations
 import click
 from steersman import kinds
 
-from steer.args.params import Command
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 from steer.output import printers
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 EPILOG = """\b
 Examples:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 from steersman import kinds
 
-from steer.args.params import Command
+from steer.flags.params import Command
 from steer.output import printers
 
 

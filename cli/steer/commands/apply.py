@@ -7,16 +7,16 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.cascade import POLICIES, cascade_option
-from steer.args.kubectl_flags import validate_option
-from steer.args.params import DURATION, Command, dry_run_option, everything_option, manager_option, result_option
-from steer.args.resources import Target, read_manifests
+from steer import session
+from steer.apply import prune as pruning
+from steer.apply.applier import Applier, delete_if_unchanged
 from steer.errors import USAGE, CommandError
-from steer.ops import prune as ops_prune
-from steer.ops.applier import Applier, delete_if_unchanged
-from steer.ops.wait_deleted import require_deleted
+from steer.flags.cascade import POLICIES, cascade_option
+from steer.flags.kubectl_flags import validate_option
+from steer.flags.params import DURATION, Command, dry_run_option, everything_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import Target, read_manifests
+from steer.wait.wait_deleted import require_deleted
 
 EPILOG = """\b
 Examples:
@@ -114,7 +114,7 @@ def command(
     async def apply(applier: Applier, target: Target) -> tuple[Any, str]:
         from steersman import errors
 
-        from steer.ops.recreate import recreate
+        from steer.apply.recreate import recreate
 
         try:
             return await applier.apply(target)
@@ -132,10 +132,10 @@ def command(
         return created, "configured"
 
     async def work(api: Api) -> int:
-        from steersman import selectors
         from steersman.manifests import files
+        from steersman.rules import selectors
 
-        kinds_to_prune = ops_prune.parse_allowlist(allowlist)
+        kinds_to_prune = pruning.parse_allowlist(allowlist)
         query = selectors.parse(selector)
         results, failures = Results(fmt, dry_run), ErrorCollector()
         applier = Applier(api, manager, dry_run, force_conflicts, overwrite and not server_side, subresource or "")
@@ -158,7 +158,7 @@ def command(
             namespaces = sorted({target.namespace for target in targets if target.namespace})
             present = await _list(api, kinds_to_prune, namespaces, selector)
             pruned = []
-            for obj in ops_prune.find_prunable(present, {obj.metadata.uid for obj in applied}, manager):
+            for obj in pruning.find_prunable(present, {obj.metadata.uid for obj in applied}, manager):
                 deleted = obj if dry_run != "none" else await delete_if_unchanged(api, obj, POLICIES[cascade])
                 if deleted is not None:
                     results.show(deleted, "pruned")

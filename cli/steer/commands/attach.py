@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from steer.args import session
-from steer.args.params import Command, pod_timeout_option, quiet_option
+from steer import session
+from steer.flags.params import Command, pod_timeout_option, quiet_option
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -42,7 +42,7 @@ def command(ctx: click.Context, what: str, container: str, stdin: bool, tty: boo
     async def work(api: Api) -> None:
         from steersman.core.v1.pod_pb2 import PodAttachRequest, PodAttachStart
 
-        from steer.args import pods
+        from steer.selection import pods
         from steer.terminal.session import raw_terminal, run_session
 
         pod = await pods.find_pod(api, what)

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import Command, Group, dry_run_option, manager_option, result_option
-from steer.args.resources import Target, read_manifests
+from steer import session
+from steer.apply import rbac_reconcile
 from steer.errors import FAILED, USAGE, CommandError, print_error
-from steer.ops import rbac_reconcile
+from steer.flags.params import Command, Group, dry_run_option, manager_option, result_option
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results, print_data, print_note
+from steer.selection.resources import Target, read_manifests
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -108,7 +108,7 @@ async def _ask(api: Api, words: tuple[str, ...], namespace: str, subresource: st
 
 
 def _warn_about_verb(verb: str) -> None:
-    from steer.suggestions import closest
+    from steer.selection.suggestions import closest
 
     close = closest(verb, VERBS)
     if verb not in (*VERBS, "*") and close is not None:
@@ -155,7 +155,7 @@ def whoami(ctx: click.Context, fmt: str | None) -> None:
     async def work(api: Api) -> None:
         from steersman import auth_reviews
         from steersman.authentication.v1.self_subject_review_pb2 import SelfSubjectReview
-        from steersman.manifests import codec
+        from steersman.messages import codec
 
         answer = await auth_reviews.ask(api, SelfSubjectReview())
         if fmt is not None:
@@ -201,7 +201,7 @@ def reconcile(
 
     async def reconcile_one(api: Api, target: Target) -> Any:
         from steersman import errors
-        from steersman.manifests import codec
+        from steersman.messages import codec
         from steersman.rules.defaults import rbac
 
         client, obj, is_dry = api.resource(target.kind), target.manifest, dry_run != "none"

@@ -7,13 +7,13 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.kubectl_flags import save_config_option, saves_config
-from steer.args.params import Command, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.kubectl_flags import save_config_option, saves_config
+from steer.flags.params import Command, dry_run_option, manager_option, result_option
 from steer.generators import message, policies
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 
 EPILOG = """\b
 Examples:
@@ -91,7 +91,7 @@ def command(
 
     async def autoscaler(api: Api, target: Target) -> Any:
         from steersman import errors
-        from steersman.manifests import codec
+        from steersman.messages import codec
 
         try:
             await api.resource(target.kind).get_scale(target.name, namespace=target.namespace)

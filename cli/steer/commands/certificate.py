@@ -8,11 +8,11 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import Group, result_option
-from steer.args.resources import ResourceArgs, resolve
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Group, result_option
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, resolve
 
 EPILOG = """\b
 Examples:

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 import click
 from steersman.rules.conditions import is_ready
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 from steer.output import color, printers
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from steer.args.params import Command
+from steer.flags.params import Command
 from steer.output import printers
 
 EPILOG = """\b

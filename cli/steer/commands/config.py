@@ -8,9 +8,9 @@ from typing import Any, TypeVar
 
 import click
 
-from steer.args import session
-from steer.args.params import Command, Group
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command, Group
 from steer.output import printers
 
 EPILOG = """\b
@@ -242,7 +242,7 @@ def xds() -> None:
 
     With them, and with the ingress addon, xds:///SERVICE.NAMESPACE spreads requests over the pods of a Service.
     """
-    from steersman.xds import client_variables
+    from steersman._client.xds import client_variables
 
     for name, value in client_variables().items():
         printers.write(f"{name}={value}")

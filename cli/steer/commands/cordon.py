@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from steer.ops.cordon import build
+from steer.drain.cordon import build
 
 EPILOG = """\b
 Examples:

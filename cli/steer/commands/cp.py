@@ -8,9 +8,9 @@ from typing import NamedTuple
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 from steer.output.results import print_note
 from steer.output.stream_writer import write_bytes
 from steer.terminal.standard_input import read_input

@@ -8,16 +8,16 @@ from typing import Any, TypeVar
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.key_value_files import entries, read
-from steer.args.kubectl_flags import save_config_option, saves_config, validate_option
-from steer.args.params import DURATION, Command, Group, dry_run_option, explicit_value, manager_option, result_option
-from steer.args.resources import read_manifests
+from steer import session
+from steer.apply.exports import portable_object
 from steer.errors import USAGE, CommandError
+from steer.flags.key_value_files import entries, read
+from steer.flags.kubectl_flags import save_config_option, saves_config, validate_option
+from steer.flags.params import DURATION, Command, Group, dry_run_option, explicit_value, manager_option, result_option
 from steer.generators import Data, access, configuration, networking, policies, workloads
-from steer.ops.create_generated import create_command, create_object, create_options
-from steer.ops.exports import portable_object
+from steer.generators.create_generated import create_command, create_object, create_options
 from steer.output.results import ErrorCollector, Results, print_data
+from steer.selection.resources import read_manifests
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -62,7 +62,7 @@ def command(
         raise CommandError("nothing to create: specify -f FILE, or a kind and a name (see steer create --help)", USAGE)
 
     async def work(api: Api) -> int:
-        from steersman import selectors
+        from steersman.rules import selectors
 
         query = selectors.parse(selector)
         results, failures = Results(fmt, dry_run), ErrorCollector()
@@ -165,7 +165,7 @@ command.add_command(job)
 
 
 def _job_of(ctx: click.Context, name: str, source: str) -> Data:
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     target = session.parse_one_name([source] if "/" in source else ["cronjob", source])
     if target.kind.kind != "CronJob":
@@ -553,7 +553,7 @@ def token(
     """Request a service account token. It is printed, with -o as a whole TokenRequest, and not stored."""
     from steersman.authentication.v1.token_request_pb2 import TokenRequest
     from steersman.core.v1.service_account_pb2 import ServiceAccountTokenRequest
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     if bool(bound_object_kind) != bool(bound_object_name):
         raise CommandError("--bound-object-kind and --bound-object-name must be used together", USAGE)

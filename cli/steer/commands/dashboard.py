@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import CommandError
+from steer.flags.params import Command
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -43,11 +43,11 @@ def command(ctx: click.Context, port: int, browser: bool, namespace: str | None)
         import secrets
         import webbrowser
 
-        from steersman import versions
+        from steersman._client import versions
 
+        from steer.dashboard.data.live_kinds import LiveKinds
         from steer.dashboard.methods import methods
         from steer.dashboard.server import Dashboard, OneUser, port_of
-        from steer.views.live_kinds import LiveKinds
 
         # Fails now if there is no cluster. Everybody may ask for its version.
         await versions.of_server(api)

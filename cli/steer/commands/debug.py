@@ -12,14 +12,14 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import DURATION, Command, manager_option
-from steer.args.resources import Target
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import DURATION, Command, manager_option
 from steer.generators import base, debug_pod, message, pair
 from steer.generators.debug_pod import PROFILES, CopyOptions, Tools
 from steer.output import printers
 from steer.output.results import print_note
+from steer.selection.resources import Target
 from steer.terminal.attach import attach_terminal, wait_started
 
 EPILOG = """\b
@@ -235,7 +235,7 @@ class _Debugger:
 
     async def copy(self, pod: Any, options: CopyOptions, container: str) -> tuple[Any, str]:
         """Create a copy of a pod; return it and the name of the container to attach to."""
-        from steersman.manifests import codec
+        from steersman.messages import codec
 
         change = container if container in {each.name for each in pod.spec.containers} else ""
         tools = self.tools if self.tools.image or change else None

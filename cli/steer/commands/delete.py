@@ -7,13 +7,13 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.cascade import POLICIES, cascade_option
-from steer.args.params import DURATION, Command, dry_run_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
 from steer.errors import NOT_FOUND, USAGE, CommandError
-from steer.ops.wait_deleted import require_deleted
+from steer.flags.cascade import POLICIES, cascade_option
+from steer.flags.params import DURATION, Command, dry_run_option
 from steer.output.results import ErrorCollector, Results, print_note
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+from steer.wait.wait_deleted import require_deleted
 
 EPILOG = """\b
 Examples:

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.columns import registry
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 from steer.output import printers
 
 if TYPE_CHECKING:
     from steersman import kinds
     from steersman.client import Api
 
-    from steer.inspect.describe import RelatedObjects
+    from steer.describe.describe import RelatedObjects
 
 EPILOG = """\b
 Examples:
@@ -61,7 +61,7 @@ def command(
         raise CommandError("nothing to describe: specify KIND, KIND/NAME, or -f FILE", USAGE)
 
     async def work(api: Api) -> None:
-        from steer.inspect.describe import describe
+        from steer.describe.describe import describe
 
         where = "" if all_namespaces else api.namespace
         described: list[str] = []
@@ -123,9 +123,9 @@ async def _named(client: Any, item: session.ResourceName, where: str) -> list[An
 async def _related(api: Api, kind: kinds.Kind, obj: Any, show_events: bool) -> RelatedObjects:
     """Collect the related objects that a description shows, as far as the user may read them."""
     from steersman import errors
-    from steersman.rules.static_pods import uid_on_node
+    from steersman.rules.pods.static_pods import uid_on_node
 
-    from steer.inspect.describe import RelatedObjects
+    from steer.describe.describe import RelatedObjects
     from steer.why.registry import WORKLOADS
 
     where, name = obj.metadata.namespace, obj.metadata.name

@@ -13,16 +13,16 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.charts import chart_options, former_values_options
-from steer.args.command_words import split_command
-from steer.args.params import Command, manager_option
-from steer.args.resources import Target, read_manifests
+from steer import session
+from steer.apply.applier import Applier
+from steer.apply.diff import unified
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command, manager_option
+from steer.helm.chart_flags import chart_options, former_values_options
 from steer.interrupts import ignore_interrupts
-from steer.ops.applier import Applier
-from steer.ops.diff import unified
 from steer.output.results import ErrorCollector
+from steer.selection.resources import Target, read_manifests
+from steer.terminal.command_words import split_command
 
 EPILOG = """\b
 Examples:
@@ -79,7 +79,7 @@ def command(
         raise CommandError("nothing to compare: specify -f FILE, or RELEASE and CHART", USAGE)
 
     async def work(api: Api) -> tuple[list[tuple[str, str, str]], int]:
-        from steersman import selectors
+        from steersman.rules import selectors
 
         states, failures = [], ErrorCollector()
         query = selectors.parse(selector)
@@ -97,10 +97,10 @@ def command(
 
 async def _upgrade(name: str, chart: str, force: bool, flags: dict[str, Any], api: Api) -> list[tuple[str, str, str]]:
     """Return the states of all objects before and after the upgrade of a release."""
-    from steer.packages import chart_change, release_history
-    from steer.packages.helm import Helm
-    from steer.packages.release import check_name
-    from steer.packages.release_diff import diff
+    from steer.helm import chart_change, release_history
+    from steer.helm.helm import Helm
+    from steer.helm.release import check_name
+    from steer.helm.release_diff import diff
 
     history = await release_history.read(api, check_name(name))
     release = await chart_change.next_revision(api, Helm(), name, chart, history, flags)

@@ -7,18 +7,18 @@ from collections.abc import Mapping
 from typing import Any
 
 import click
+from steersman._base.retry import Backoff
 from steersman.client import Api
-from steersman.retry import Backoff
 
-from steer.args import session
-from steer.args.params import DURATION, MANAGER, Command, dry_run_option
-from steer.args.resources import Target
+from steer import session
+from steer.drain.cordon import nodes, set_unschedulable
+from steer.drain.drain_plan import DrainOptions, DrainPlan, name_of, plan
 from steer.errors import FAILED, CommandError, print_error
-from steer.ops.cordon import nodes, set_unschedulable
-from steer.ops.drain_plan import DrainOptions, DrainPlan, name_of, plan
-from steer.ops.wait_deleted import wait_deleted
+from steer.flags.params import DURATION, MANAGER, Command, dry_run_option
 from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results, print_note
+from steer.selection.resources import Target
+from steer.wait.wait_deleted import wait_deleted
 
 EPILOG = """\b
 Examples:

@@ -14,15 +14,15 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.command_words import split_command
-from steer.args.params import Command, manager_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
+from steer.edit import edit_buffer, merge_patch
+from steer.edit.stored_edit import OverlappingEditError, store_edit
 from steer.errors import FAILED, CommandError, describe_error
+from steer.flags.params import Command, manager_option
 from steer.interrupts import ignore_interrupts
-from steer.ops import edit_buffer, merge_patch
-from steer.ops.stored_edit import OverlappingEditError, store_edit
 from steer.output.results import ErrorCollector, Results, print_note
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+from steer.terminal.command_words import split_command
 
 EPILOG = """\b
 Examples:
@@ -158,7 +158,7 @@ def open_editor(text: str, fmt: str) -> str:
             raise CommandError(f"cannot start the editor {editor!r}: {error}; set STEER_EDITOR to another") from error
         if done.returncode != 0:
             raise CommandError(f"the editor {editor!r} exited with code {done.returncode}; no changes were stored")
-        from steersman.manifests.text import UnreadableText, read_file
+        from steersman._yaml.text import UnreadableText, read_file
 
         try:
             return read_file(path).replace("\r\n", "\n")

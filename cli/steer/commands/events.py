@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.output_flags import output_option, shows_managed_fields
-from steer.args.params import Command
+from steer import session
 from steer.columns import registry
 from steer.errors import USAGE, CommandError
+from steer.flags.output_flags import output_option, shows_managed_fields
+from steer.flags.params import Command
 from steer.output import get_view, printers
 from steer.output.formats import OutputFormat
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -112,7 +112,7 @@ async def _follow(
 
     from steersman.client import BOOKMARK, DELETED
 
-    from steer.ops.resuming_watch import watch_resuming
+    from steer.wait.resuming_watch import watch_resuming
 
     chosen = style.columns_of(kind)
     headings = [column.heading for column in chosen]

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from steer.args import session
-from steer.args.params import Command, pod_timeout_option, quiet_option
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command, pod_timeout_option, quiet_option
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -53,7 +53,7 @@ def command(
     async def work(api: Api) -> int:
         from steersman.core.v1.pod_pb2 import PodExecRequest, PodExecStart
 
-        from steer.args import pods
+        from steer.selection import pods
         from steer.terminal.session import raw_terminal, run_session
 
         pod = await pods.find_pod(api, what)

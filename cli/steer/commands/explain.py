@@ -11,8 +11,8 @@ from collections.abc import Iterator
 import click
 from steersman import kinds
 
-from steer.args.params import Command
 from steer.errors import USAGE, CommandError
+from steer.flags.params import Command
 from steer.output import color, printers, schema
 from steer.output.schema import Field
 

@@ -7,14 +7,14 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.kubectl_flags import save_config_option, saves_config
-from steer.args.params import Command, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.kubectl_flags import save_config_option, saves_config
+from steer.flags.params import Command, dry_run_option, manager_option, result_option
 from steer.generators import Data, message, networking, pairs
-from steer.ops.create_generated import with_overrides
+from steer.generators.create_generated import with_overrides
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve
 
 EPILOG = """\b
 Examples:

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.output_flags import output_option, shows_managed_fields
-from steer.args.params import Command
-from steer.args.session import ResourceName
+from steer import session
 from steer.errors import NOT_FOUND, USAGE, CommandError, print_error
+from steer.flags.output_flags import output_option, shows_managed_fields
+from steer.flags.params import Command
 from steer.output import get_view
 from steer.output.formats import OutputFormat
+from steer.session import ResourceName
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -229,7 +229,7 @@ class _Search:
 
 
 def _show_scales(scales: list[Any], style: get_view.TableOptions, *, as_list: bool) -> None:
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     from steer.output import printers
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import DURATION, Command
+from steer import session
 from steer.errors import FAILED, USAGE, CommandError, report_errors
+from steer.flags.params import DURATION, Command
 from steer.output import color
 from steer.output.results import print_note
 

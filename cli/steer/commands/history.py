@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
+from steer.flags.params import Command
 from steer.output import printers
 
 EPILOG = """\b
@@ -28,8 +28,8 @@ Examples:
 @click.pass_context
 def command(ctx: click.Context, name: str, namespace: str | None, revision: int | None, fmt: str | None) -> None:
     """List the revisions of a release."""
-    from steer.packages import release_history
-    from steer.packages.release import Release, check_name, columns_of, find, to_data
+    from steer.helm import release_history
+    from steer.helm.release import Release, check_name, columns_of, find, to_data
 
     check_name(name)
 

@@ -8,10 +8,10 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.charts import chart_options, install_options
-from steer.args.params import Command
+from steer import session
 from steer.errors import CommandError
+from steer.flags.params import Command
+from steer.helm.chart_flags import chart_options, install_options
 
 EPILOG = """\b
 Examples:
@@ -39,11 +39,11 @@ def command(
     CHART is a directory, an archive, a URL, an oci:// reference, or a name with --repo. The program helm renders it and
     must be installed. Nothing is written unless the apiserver accepts all objects in a dry run.
     """
-    from steer.packages import chart_change, release_history
-    from steer.packages.helm import Helm
-    from steer.packages.release import check_name, current
-    from steer.packages.release_installer import Installer
-    from steer.packages.release_lock import lock
+    from steer.helm import chart_change, release_history
+    from steer.helm.helm import Helm
+    from steer.helm.release import check_name, current
+    from steer.helm.release_installer import Installer
+    from steer.helm.release_lock import lock
 
     check_name(name)
     helm = Helm()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import click
 
-from steer.args.kustomization import build_kustomization
-from steer.args.params import Command
+from steer.flags.params import Command
 from steer.output import printers
+from steer.selection.kustomization import build_kustomization
 
 EPILOG = """\b
 Examples:

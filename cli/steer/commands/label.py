@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from steer.ops.label_annotate import MetadataMap, build
+from steer.edit.label_annotate import MetadataMap, build
 
 EPILOG = """\b
 Examples:

@@ -6,9 +6,9 @@ import sys
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import FAILED, USAGE, CommandError
+from steer.flags.params import Command
 from steer.output import color, printers
 
 EPILOG = """\b
@@ -43,7 +43,7 @@ def command(
     """Validate manifests offline with the apiserver's rules, and print file and line of each problem."""
     from steersman.manifests import files
 
-    from steer.inspect import lint
+    from steer.lint import lint
 
     sources = (*filenames, *names)
     if not sources:

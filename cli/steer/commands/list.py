@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
+from steer.flags.params import Command
 from steer.output import printers
 from steer.output.results import print_note
 
@@ -27,8 +27,8 @@ Examples:
 @click.pass_context
 def command(ctx: click.Context, namespace: str | None, all_namespaces: bool, fmt: str | None) -> None:
     """List releases: the charts that were installed with steer install."""
-    from steer.packages import release_history
-    from steer.packages.release import Release, columns_of, to_data
+    from steer.helm import release_history
+    from steer.helm.release import Release, columns_of, to_data
 
     async def work(api: Api) -> list[Release]:
         return await release_history.newest(api, "" if all_namespaces else api.namespace)

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import DURATION, Command, pod_timeout_option
+from steer import session
 from steer.errors import FAILED, NOT_FOUND, USAGE, CommandError, describe_api_error, print_error
+from steer.flags.params import DURATION, Command, pod_timeout_option
 from steer.output import color
 from steer.output.stream_writer import write_bytes, write_text
 
@@ -140,7 +140,7 @@ def command(
 async def _find_pods(api: Api, what: str, selector: str, *, every: bool) -> list[Any]:
     from steersman import errors
 
-    from steer.args import pods
+    from steer.selection import pods
 
     if selector:
         return list(await api.pods.list(namespace=api.namespace, label_selector=selector))
@@ -154,7 +154,7 @@ async def _find_pods(api: Api, what: str, selector: str, *, every: bool) -> list
 
 
 def _containers(pod: Any, container: str, every: bool) -> list[str]:
-    from steer.args import pods
+    from steer.selection import pods
 
     return pods.container_names(pod) if every else [pods.choose_container(pod, container)]
 

@@ -10,12 +10,12 @@ import click
 from steersman.client import Api
 from steersman.meta.v1.requests_pb2 import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE
 
-from steer.args import session
-from steer.args.params import Command, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
+from steer.edit.conditional_patch import apply_locally
 from steer.errors import USAGE, CommandError
-from steer.ops.conditional_patch import apply_locally
+from steer.flags.params import Command, dry_run_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 
 EPILOG = """\b
 Examples:
@@ -108,7 +108,7 @@ def command(
 def _read(path: str) -> str:
     import sys
 
-    from steersman.manifests import text
+    from steersman._yaml import text
 
     try:
         return text.read_stream(sys.stdin.buffer) if path == "-" else text.read_file(Path(path))
@@ -124,7 +124,7 @@ def parse(text: str, patch_type: str) -> Any:
     Raises:
         CommandError: the text is neither YAML nor JSON, or not of the patch type's form.
     """
-    from steersman.manifests.text import SyntaxProblem, documents
+    from steersman._yaml.text import SyntaxProblem, documents
 
     try:
         found = [document.data for document in documents(text)]

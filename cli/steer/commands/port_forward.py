@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import Command, pod_timeout_option
+from steer import session
 from steer.errors import NOT_FOUND, USAGE, CommandError, describe_api_error, print_error
-from steer.suggestions import did_you_mean
+from steer.flags.params import Command, pod_timeout_option
+from steer.selection.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -80,7 +80,7 @@ def command(ctx: click.Context, what: str, forwards: tuple[str, ...], address: s
     addresses = ["127.0.0.1" if each.strip() == "localhost" else each.strip() for each in address.split(",")]
 
     async def work(api: Api) -> None:
-        from steer.args import pods
+        from steer.selection import pods
 
         pod = await pods.find_pod(api, what)
         service = None

@@ -7,15 +7,15 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.cascade import POLICIES, cascade_option
-from steer.args.kubectl_flags import save_config_option, saves_config, validate_option
-from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
-from steer.args.resources import Target, read_manifests
+from steer import session
+from steer.apply.exports import portable_object
+from steer.apply.recreate import recreate
 from steer.errors import USAGE, CommandError
-from steer.ops.exports import portable_object
-from steer.ops.recreate import recreate
+from steer.flags.cascade import POLICIES, cascade_option
+from steer.flags.kubectl_flags import save_config_option, saves_config, validate_option
+from steer.flags.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import Target, read_manifests
 
 EPILOG = """\b
 Examples:

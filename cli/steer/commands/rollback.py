@@ -8,9 +8,9 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.charts import install_options
-from steer.args.params import Command
+from steer import session
+from steer.flags.params import Command
+from steer.helm.chart_flags import install_options
 
 EPILOG = """\b
 Examples:
@@ -27,10 +27,10 @@ Examples:
 @click.pass_context
 def command(ctx: click.Context, /, name: str, revision: int, namespace: str | None, **flags: Any) -> None:
     """Roll back a release to an earlier revision, which becomes its newest one."""
-    from steer.packages import chart_change, release_history
-    from steer.packages.release import PENDING, check_name, find
-    from steer.packages.release_installer import Installer
-    from steer.packages.release_lock import lock
+    from steer.helm import chart_change, release_history
+    from steer.helm.release import PENDING, check_name, find
+    from steer.helm.release_installer import Installer
+    from steer.helm.release_lock import lock
 
     check_name(name)
 

@@ -10,17 +10,18 @@ from typing import Any, TypeVar
 
 import click
 from steersman.client import DELETED, Api
-from steersman.rules.revisions import REVISION
+from steersman.rules.workloads.revisions import REVISION
 
-from steer.args import session
-from steer.args.params import DURATION, Command, Group, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
+from steer.edit import merge_patch
+from steer.edit.conditional_patch import patch_if_unchanged
 from steer.errors import FAILED, USAGE, CommandError
-from steer.ops import merge_patch, rollout_status
-from steer.ops.conditional_patch import patch_if_unchanged
+from steer.flags.params import DURATION, Command, Group, dry_run_option, manager_option, result_option
 from steer.output import printers
 from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+from steer.wait import rollout_status
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -215,7 +216,7 @@ def _show_versions(found: list[rollout_status.Revision], target: Target, results
 
 
 async def _versions(api: Api, target: Target, obj: Any) -> list[rollout_status.Revision]:
-    from steersman import selectors
+    from steersman.rules import selectors
 
     client: Any = api.replicasets if target.kind.kind == "Deployment" else api.controllerrevisions
     query = str(selectors.of_message(obj.spec.selector))
@@ -255,7 +256,7 @@ def undo(ctx: click.Context, /, to_revision: int, manager: str, dry_run: str, fm
         return failures.code
 
     async def back(api: Api, target: Target, results: Results) -> None:
-        from steersman.manifests import codec
+        from steersman.messages import codec
 
         current = await target.fetch(api)
         version = rollout_status.find_revision(await _versions(api, target, current), to_revision, str(target))

@@ -8,12 +8,12 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.kubectl_flags import save_config_option, saves_config
-from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
+from steer import session
 from steer.errors import USAGE, CommandError
+from steer.flags.kubectl_flags import save_config_option, saves_config
+from steer.flags.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.generators import message, networking, pairs, workloads
-from steer.ops.create_generated import with_overrides
+from steer.generators.create_generated import with_overrides
 from steer.output.results import Results, print_note
 
 EPILOG = """\b

@@ -8,13 +8,13 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import DURATION, Command, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
+from steer.edit.conditional_patch import ATTEMPTS
 from steer.errors import CommandError
-from steer.ops.conditional_patch import ATTEMPTS
+from steer.flags.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 
 EPILOG = """\b
 Examples:

@@ -9,15 +9,16 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import edits, session
-from steer.args.params import Group, dry_run_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
+from steer import session
+from steer.edit.conditional_patch import patch_if_unchanged
+from steer.edit.local_edit import edit_locally, local_option
 from steer.errors import USAGE, CommandError
+from steer.flags import edits
+from steer.flags.params import Group, dry_run_option, manager_option, result_option
 from steer.generators import access, pair
-from steer.ops.conditional_patch import patch_if_unchanged
-from steer.ops.local_edit import edit_locally, local_option
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 
 EPILOG = """\b
 Examples:
@@ -60,9 +61,9 @@ def _apply(ctx: click.Context, choice: ResourceArgs, verb: str, edit: Edit, vers
     fmt, dry_run, manager = flags["fmt"], flags["dry_run"], flags["manager"]
 
     def decide(target: Target, obj: Any) -> dict[str, Any]:
-        from steersman.manifests import codec
+        from steersman.messages import codec
 
-        from steer.ops.merge_patch import create_patch
+        from steer.edit.merge_patch import create_patch
 
         after = type(obj)()
         after.CopyFrom(obj)
@@ -86,7 +87,7 @@ def _apply(ctx: click.Context, choice: ResourceArgs, verb: str, edit: Edit, vers
 
 
 def _pod_spec(target: Target, obj: Any) -> Any:
-    from steersman.rules.pod_security import template_of
+    from steersman.rules.pods.pod_security import template_of
 
     template = template_of(target.kind.kind, obj)
     if template is None:
@@ -105,7 +106,7 @@ def _choice(words: tuple[str, ...], flags: dict[str, Any]) -> ResourceArgs:
 @_options
 def image(ctx: click.Context, words: tuple[str, ...], **flags: Any) -> None:
     """Set the image of containers."""
-    from steer.ops import template_edits
+    from steer.edit import template_edits
 
     things = tuple(word for word in words if "=" not in word)
     images = template_edits.pairs((word for word in words if "=" in word), "CONTAINER=IMAGE")
@@ -141,7 +142,7 @@ def env(
     **flags: Any,
 ) -> None:
     """Set, remove or list environment variables of containers."""
-    from steer.ops import template_edits
+    from steer.edit import template_edits
 
     things, changes = edits.split_edits(words)
     changes = [*("=".join(pair(word, "--env")) for word in variables), *changes]
@@ -177,7 +178,7 @@ async def _read_source(source: str, api: Api) -> Any:
 
 
 async def _list(api: Api, choice: ResourceArgs, pattern: str) -> None:
-    from steer.ops import template_edits
+    from steer.edit import template_edits
 
     for target in await resolve(api, choice):
         for container in template_edits.containers(_pod_spec(target, await target.read(api)), pattern):
@@ -211,7 +212,7 @@ def resources(
     ctx: click.Context, words: tuple[str, ...], containers: str, limits: str, requests: str, **flags: Any
 ) -> None:
     """Set the resource limits and requests of containers."""
-    from steer.ops import template_edits
+    from steer.edit import template_edits
 
     wanted = [template_edits.pairs(filter(None, text.split(",")), "cpu=500m") for text in (limits, requests)]
     if not any(wanted):

@@ -7,14 +7,15 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import edits, session
-from steer.args.edits import Taint
-from steer.args.kubectl_flags import validate_option
-from steer.args.params import Command, dry_run_option, everything_option, manager_option, result_option
-from steer.args.resources import ResourceArgs, Target, resolve
+from steer import session
+from steer.edit.conditional_patch import patch_if_unchanged
 from steer.errors import USAGE, CommandError
-from steer.ops.conditional_patch import patch_if_unchanged
+from steer.flags import edits
+from steer.flags.edits import Taint
+from steer.flags.kubectl_flags import validate_option
+from steer.flags.params import Command, dry_run_option, everything_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
+from steer.selection.resources import ResourceArgs, Target, resolve
 
 EPILOG = """\b
 Examples:
@@ -88,7 +89,7 @@ def command(
 
 def _plain(taint: Taint, before: dict[tuple[str, str], Any]) -> dict[str, Any]:
     """Return a taint as data; an unchanged one keeps its timeAdded."""
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     known = before.get((taint.key, taint.effect))
     if known is not None and known.value == taint.value:

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
-from steer.inspect import timeline
-from steer.inspect.timeline import TimelineEntry
+from steer import session
+from steer.describe import timeline
+from steer.describe.timeline import TimelineEntry
+from steer.flags.params import Command
 from steer.output import color, printers
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def command(ctx: click.Context, what: tuple[str, ...], namespace: str | None, ow
     """
 
     async def work(api: Api) -> None:
-        from steer.ops.timeline_reader import read_timeline
+        from steer.describe.timeline_reader import read_timeline
 
         item = session.parse_one_name(what)
         found = await read_timeline(api, item.kind, item.name or "", api.namespace, owned=owned)

@@ -8,10 +8,10 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import DURATION, Command, Group
+from steer import session
 from steer.columns.usage import Usage, cores, mebibytes, of_pod, share, sort, use_of
 from steer.errors import USAGE, CommandError
+from steer.flags.params import DURATION, Command, Group
 from steer.output import printers
 from steer.output.results import print_note
 
@@ -178,7 +178,7 @@ def _draw(
 ) -> None:
     """Print the usage over time. `by` has the labels that name a row, and `matchers` the values of others."""
     from steer.columns import usage_history
-    from steer.ops.usage_reader import read_usage
+    from steer.describe.usage_reader import read_usage
 
     async def work(api: Api) -> Any:
         return await read_usage(api, since_s, by, matchers, "" if is_global else api.namespace)

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 import click
 from steersman import kinds
 
-from steer.args import session
-from steer.args.params import Command
-from steer.inspect import owner_tree
+from steer import session
+from steer.describe import owner_tree
+from steer.flags.params import Command
 from steer.output import color, printers
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def command(ctx: click.Context, what: tuple[str, ...], namespace: str | None, ev
     """Show the owners of an object and the objects it owns, with their health."""
 
     async def work(api: Api) -> None:
-        from steer.ops.tree_reader import read_tree
+        from steer.describe.tree_reader import read_tree
 
         item = session.parse_one_name(what)
         found = await read_tree(api, item.kind, item.name or "", api.namespace, every=every, down=down)

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import CommandError
+from steer.flags.params import Command
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -42,9 +42,9 @@ def command(ctx: click.Context, kind: str, namespace: str | None) -> None:
             raise CommandError(
                 f"this needs the Python package textual: {sys.executable} -m pip install textual"
             ) from None
-        from steersman import versions
+        from steersman._client import versions
 
-        from steer.views.live_kinds import LiveKinds
+        from steer.dashboard.data.live_kinds import LiveKinds
 
         await versions.of_server(api)
         api.wait_for_server = True

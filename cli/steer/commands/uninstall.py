@@ -5,8 +5,8 @@ from __future__ import annotations
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.params import DURATION, Command
+from steer import session
+from steer.flags.params import DURATION, Command
 from steer.output import printers
 from steer.output.results import print_note
 
@@ -45,10 +45,10 @@ def command(
     Custom resource definitions stay, because all objects of their kinds would be deleted too. So do objects with the
     annotation helm.sh/resource-policy: keep.
     """
-    from steer.packages import release_history
-    from steer.packages.release import check_name
-    from steer.packages.release_lock import lock
-    from steer.packages.release_uninstaller import uninstall
+    from steer.helm import release_history
+    from steer.helm.release import check_name
+    from steer.helm.release_lock import lock
+    from steer.helm.release_uninstaller import uninstall
 
     for name in names:
         check_name(name)

@@ -7,10 +7,10 @@ from typing import Any
 import click
 from steersman.client import Api
 
-from steer.args import session
-from steer.args.charts import chart_options, former_values_options, install_options
-from steer.args.params import Command
+from steer import session
 from steer.errors import NOT_FOUND, CommandError
+from steer.flags.params import Command
+from steer.helm.chart_flags import chart_options, former_values_options, install_options
 
 EPILOG = """\b
 Examples:
@@ -44,11 +44,11 @@ def command(
     Given values replace the release's values; without any, the release keeps its own. Objects that the new version
     lacks are deleted.
     """
-    from steer.packages import chart_change, release_history
-    from steer.packages.helm import Helm
-    from steer.packages.release import check_name, current
-    from steer.packages.release_installer import Installer
-    from steer.packages.release_lock import lock
+    from steer.helm import chart_change, release_history
+    from steer.helm.helm import Helm
+    from steer.helm.release import check_name, current
+    from steer.helm.release_installer import Installer
+    from steer.helm.release_lock import lock
 
     check_name(name)
     helm = Helm()

@@ -52,10 +52,10 @@ def _data(data: dict[str, Any], fmt: str | None) -> None:
 
 
 def _ask(ctx: click.Context) -> dict[str, str]:
-    from steer.args import session
+    from steer import session
 
     async def work(api: Any) -> dict[str, str]:
-        from steersman import versions
+        from steersman._client import versions
 
         answer = await versions.of_server(api)
         if answer.version == versions.UNKNOWN:

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.output_flags import result_option
-from steer.args.params import DURATION, Command
-from steer.args.resources import ResourceArgs, Target, resolve, resource_options
-from steer.args.wait_conditions import CREATE, parse_condition
+from steer import session
 from steer.errors import FAILED, NOT_FOUND, CommandError, print_error
+from steer.flags.output_flags import result_option
+from steer.flags.params import DURATION, Command
 from steer.output import printers
 from steer.output.results import print_objects
+from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+from steer.wait.wait_conditions import CREATE, parse_condition
 
 if TYPE_CHECKING:
     from steersman.client import Api

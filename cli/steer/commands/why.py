@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from steer.args import session
-from steer.args.params import Command
+from steer import session
 from steer.errors import NOT_FOUND
+from steer.flags.params import Command
 from steer.output import color, printers
 
 if TYPE_CHECKING:

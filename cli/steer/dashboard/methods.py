@@ -11,8 +11,8 @@ from google.protobuf.message import Message
 from steersman.client import Api
 from steersman.dashboard import v1
 
-from steer.views import cluster, containers, network, nodes, object_pages, overview, storage, tables, workloads
-from steer.views.live_kinds import LiveKinds
+from steer.dashboard.data import cluster, containers, network, nodes, object_pages, overview, storage, tables, workloads
+from steer.dashboard.data.live_kinds import LiveKinds
 
 
 @dataclass(frozen=True)

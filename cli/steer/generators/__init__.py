@@ -18,7 +18,7 @@ def message(data: Data) -> Any:
     Raises:
         CommandError: a value has the wrong type for its field.
     """
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     try:
         return codec.decode_object(data)

@@ -30,7 +30,7 @@ def budget(name: str, selector: str, min_available: str, max_unavailable: str) -
     Raises:
         CommandError: not exactly one bound is given, or the selector is missing or invalid.
     """
-    from steersman import selectors
+    from steersman.rules import selectors
 
     if bool(min_available) == bool(max_unavailable):
         raise CommandError("specify either --min-available or --max-unavailable", USAGE)

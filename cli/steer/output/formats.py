@@ -61,7 +61,7 @@ def parse_format(text: str, *, allow_missing_keys: bool = True) -> OutputFormat:
     if name in PLAIN and not equals:
         return OutputFormat(name)
     if name not in WITH_VALUE:
-        from steer.suggestions import did_you_mean
+        from steer.selection.suggestions import did_you_mean
 
         words = did_you_mean(name, [*PLAIN, *WITH_VALUE]) or f"; use one of {', '.join([*PLAIN, *WITH_VALUE])}"
         raise CommandError(f"unknown output format {name!r}{words}", USAGE)

@@ -12,9 +12,9 @@ from typing import Any
 from steersman.client import ADDED, BOOKMARK, DELETED, Api
 
 from steer.columns import cells, registry
-from steer.ops.resuming_watch import watch_resuming
 from steer.output import get_view, printers
 from steer.output.get_view import TableOptions
+from steer.wait.resuming_watch import watch_resuming
 
 # Minimum delay between redraws, and maximum, so that ages stay current.
 REDRAW_S, AGE_S = 0.1, 1.0

@@ -71,7 +71,7 @@ def format_table(headings: Sequence[str], rows: Sequence[Sequence[str]], *, head
 
 def to_data(obj: Any, *, managed: bool = False) -> dict[str, Any]:
     """Convert an object to plain data, without managedFields unless `managed` is set."""
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     data = codec.encode_object(obj)
     if not managed:

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from steer.args import output_flags
 from steer.errors import USAGE, CommandError, describe_error, print_error
+from steer.flags import output_flags
 from steer.output import printers
 
 _RUNS = {"none": "", "client": " (dry run)", "server": " (server dry run)"}

@@ -11,10 +11,9 @@ from importlib.resources import files
 from typing import Any
 
 from steersman import kinds
-from steersman.manifests import codec
-from steersman.messages import exact_values
+from steersman.messages import codec, exact_values
 
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 _SNAKE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 _SIMPLE = {

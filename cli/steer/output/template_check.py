@@ -11,7 +11,7 @@ from typing import Any
 from steersman import kinds
 
 from steer.output import jsonpath, schema
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 # Fields of every object and of every list that are not in their messages.
 _OF_ALL = frozenset({"apiVersion", "kind"})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from steersman import atomic_file
+from steersman._base import atomic_file
 from steersman.config import Context
 
 

@@ -8,10 +8,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from google.protobuf.message_factory import GetMessageClass
-from steersman import descriptors, kinds
+from steersman import kinds
+from steersman.messages import descriptors
 
 from steer.errors import USAGE, CommandError
-from steer.suggestions import did_you_mean
+from steer.selection.suggestions import did_you_mean
 
 
 @dataclass(frozen=True)

@@ -10,11 +10,11 @@ from typing import Any
 from google.protobuf.message import Message
 from steersman import kinds
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
-from steer.args import resources
 from steer.errors import USAGE, CommandError
 from steer.rpc.methods import Method
+from steer.selection import resources
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ def _read(text: str) -> str:
 
 
 def _decode(method: Method, text: str) -> Any:
-    from steersman.manifests.text import SyntaxProblem, load
+    from steersman._yaml.text import SyntaxProblem, load
 
     try:
         return codec.decode(method.request, load(text) or {})

@@ -15,12 +15,12 @@ from steersman.dashboard.v1 import ChangeResponse, LogsRequest, ObjectRequest, T
 from textual.app import App
 from textual.binding import Binding
 
-from steer.args.pods import choose_container
+from steer.dashboard.data import containers, object_pages
+from steer.dashboard.data.live_kinds import LiveKinds
 from steer.errors import describe_error, unknown_kind
+from steer.selection.pods import choose_container
 from steer.ui.screens import Question, TableScreen, TextScreen
 from steer.ui.table import ResourceTable
-from steer.views import containers, object_pages
-from steer.views.live_kinds import LiveKinds
 
 WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "Service"})
 

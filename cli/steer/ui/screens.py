@@ -14,11 +14,11 @@ from textual.screen import ModalScreen, Screen
 from textual.widgets import Footer, Input, Log, Static
 from typing_extensions import override
 
+from steer.dashboard.data import tables
+from steer.dashboard.data.live_kinds import LiveKinds
 from steer.errors import describe_error
 from steer.output.printers import escape_controls
 from steer.ui.table import ResourceTable
-from steer.views import tables
-from steer.views.live_kinds import LiveKinds
 
 REDRAW_S = 0.2
 LINES_MAX = 10_000

@@ -7,8 +7,8 @@ from fractions import Fraction
 from typing import Any
 
 from steersman import quantity
-from steersman.rules.autoscaling import name_of, part_of
 from steersman.rules.conditions import condition
+from steersman.rules.workloads.autoscaling import name_of, part_of
 
 from steer.columns.workloads import figure
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, one_line

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from steersman.rules.conditions import condition
-from steersman.rules.persistent_volumes import DEFAULT_CLASS, SELECTED_NODE, claims_in
+from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, SELECTED_NODE, claims_in
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, format_event, join_names, newest
 from steer.why.lost_nodes import stranded_volumes

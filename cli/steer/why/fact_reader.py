@@ -8,18 +8,19 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, TypeVar
 
-from steersman import errors, kinds, selectors
+from steersman import errors, kinds
 from steersman.client import Api
 from steersman.core.v1 import Event, PersistentVolume
-from steersman.manifests import codec
+from steersman.messages import codec
+from steersman.rules import selectors
 from steersman.rules.conditions import is_ready, is_terminating
-from steersman.rules.endpoints import takes_requests
-from steersman.rules.persistent_volumes import claims_in
+from steersman.rules.services.endpoints import takes_requests
+from steersman.rules.volumes.persistent_volumes import claims_in
 
-from steer.ops.kube_api_state import is_kube_api_enabled
 from steer.why.deleted_pod import diagnose_deleted_pod
 from steer.why.facts import Explanation, Facts, moment_of
 from steer.why.gateway import GROUP as GATEWAYS
+from steer.why.kube_api_state import is_kube_api_enabled
 from steer.why.registry import WORKLOADS
 
 EXPLAIN = "/steersman.scheduler.v1.Scheduler/Explain"

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from steer.why.facts import (
     Explanation,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from steersman.core.v1 import Node, Pod
-from steersman.rules import failover
 from steersman.rules.conditions import condition, is_ready
+from steersman.rules.nodes import failover
 from steersman.rules.owners import controller_of
-from steersman.rules.persistent_volumes import nodes_of_volume
+from steersman.rules.volumes.persistent_volumes import nodes_of_volume
 
 from steer.why.facts import Facts, Finding, ago, one_line
 

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Any
 
 from steersman.core.v1 import ContainerStatus
-from steersman.rules import kube_api
 from steersman.rules.conditions import condition
-from steersman.rules.persistent_volumes import SELECTED_NODE, claims_in
+from steersman.rules.services import kube_api
+from steersman.rules.volumes.persistent_volumes import SELECTED_NODE, claims_in
 
 from steer.columns import registry
 from steer.why import lost_nodes, scheduling

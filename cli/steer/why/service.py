@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from steersman import selectors
+from steersman.rules import selectors
 from steersman.rules.conditions import condition
-from steersman.rules.endpoints import takes_requests
+from steersman.rules.services.endpoints import takes_requests
 
-from steer.suggestions import closest
+from steer.selection.suggestions import closest
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, join_names, newest
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from steersman import kinds
 from steersman.rules.conditions import condition, is_ready
-from steersman.rules.revisions import revision_of
+from steersman.rules.workloads.revisions import revision_of
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, is_recent, join_names, newest, one_line
 from steer.why.pod import diagnose_pod

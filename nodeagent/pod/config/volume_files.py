@@ -20,7 +20,7 @@ from steersman.core.v1.volume_pb2 import (
     Volume,
     VolumeSource,
 )
-from steersman.selectors import selector_of
+from steersman.rules.selectors import selector_of
 
 from nodeagent.pod.config import downward_api
 from nodeagent.pod.config.errors import (

@@ -7,8 +7,8 @@ from hashlib import sha256
 
 import csi
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.rules.csi_volumes import volume_capability
-from steersman.rules.persistent_volumes import READ_WRITE_ONCE_POD
+from steersman.rules.volumes.csi_volumes import volume_capability
+from steersman.rules.volumes.persistent_volumes import READ_WRITE_ONCE_POD
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 
 from nodeagent.volumes.persistent.source import PersistentSource

@@ -15,11 +15,11 @@ from google.protobuf.message import Message
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import ApiError
-from steersman.rules.csi_volumes import unique_name
-from steersman.rules.persistent_volumes import READ_WRITE_ONCE_POD
-from steersman.server import mounts
+from steersman.rules.volumes.csi_volumes import unique_name
+from steersman.rules.volumes.persistent_volumes import READ_WRITE_ONCE_POD
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver as CSIDriverObject
 
+from component_base import mounts
 from nodeagent.errors import VolumeError
 from nodeagent.paths import NodePaths
 from nodeagent.plugins.channel import PluginError

@@ -6,14 +6,14 @@ import json
 from collections.abc import Callable, Mapping
 
 from steersman import auth_reviews
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock, from_timestamp
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import NotFound
-from steersman.retry import Backoff
 from steersman.rules.conditions import is_terminating
-from steersman.rules.csi_volumes import attachment_name, unique_name
+from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 
 from nodeagent.errors import VolumeError

@@ -10,6 +10,7 @@ import asyncio
 
 import csi
 import structlog
+from steersman._base.retry import Backoff
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
@@ -18,7 +19,6 @@ from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.errors import ApiError, NotFound
 from steersman.quantity import QuantityError, whole
-from steersman.retry import Backoff
 
 from nodeagent.plugins.channel import PluginError
 from nodeagent.plugins.csi_drivers import CSIDrivers

@@ -9,7 +9,7 @@ from hashlib import sha256
 from pathlib import Path
 
 import structlog
-from steersman import atomic_file
+from steersman._base import atomic_file
 
 from nodeagent.paths import NodePaths
 

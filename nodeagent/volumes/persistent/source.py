@@ -10,7 +10,7 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolumeSpec
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.volume_pb2 import Volume
 from steersman.errors import ApiError, NotFound
-from steersman.rules.persistent_volumes import BIND_COMPLETED
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED
 
 from nodeagent.pod.config.errors import MissingObjectError, PodConfigError
 from nodeagent.pod.config.volume_files import source_of

@@ -8,9 +8,9 @@ from pathlib import Path
 from steersman.client import Api
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import ApiError
-from steersman.server import mounts
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver as CSIDriverObject
 
+from component_base import mounts
 from nodeagent.errors import VolumeError
 from nodeagent.paths import NodePaths
 from nodeagent.plugins.channel import PluginError

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
-from steersman.rules.persistent_volumes import StorageClass, Volume, VolumeClaim
-from steersman.selectors import IN
+from steersman.rules.selectors import IN
+from steersman.rules.volumes.persistent_volumes import StorageClass, Volume, VolumeClaim
 from typing_extensions import override
 
 from scheduler.columns.cluster import Cluster

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 from numpy.typing import NDArray
-from steersman.rules.persistent_volumes import ZONE_KEYS, Volume, ga_label
+from steersman.rules.volumes.persistent_volumes import ZONE_KEYS, Volume, ga_label
 from typing_extensions import override
 
 from scheduler.columns.cluster import Cluster

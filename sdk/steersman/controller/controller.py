@@ -19,9 +19,9 @@ from typing import Generic, TypeVar
 from prometheus_client import CollectorRegistry, Counter, Histogram
 
 from steersman import errors
+from steersman._base.log import get_logger
 from steersman.clock import Clock, current_clock
 from steersman.controller.workqueue import WorkQueue
-from steersman.log import get_logger
 
 log = get_logger(__name__)
 

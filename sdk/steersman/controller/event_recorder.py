@@ -14,11 +14,11 @@ from typing import Any
 from google.protobuf.message import Message
 
 from steersman import errors, kinds
+from steersman._base.log import get_logger
 from steersman.client import Api
 from steersman.clock import Clock, current_clock, to_timestamp
 from steersman.core.v1.event_pb2 import Event, EventSource
 from steersman.core.v1.references_pb2 import ObjectReference
-from steersman.log import get_logger
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 log = get_logger(__name__)

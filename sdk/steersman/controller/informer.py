@@ -16,14 +16,14 @@ from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
 from google.protobuf.message import Message
 
 from steersman import errors
-from steersman.arguments import check_plain
+from steersman._base.log import get_logger
+from steersman._base.retry import Backoff
+from steersman._client.arguments import check_plain
+from steersman._client.object_list import ObjectList
 from steersman.clock import Clock, current_clock
 from steersman.kinds import Kind
-from steersman.log import get_logger
 from steersman.meta.v1.requests_pb2 import BOOKMARK, DELETED
-from steersman.object_list import ObjectList
 from steersman.resource import ResourceClient, WatchEvent
-from steersman.retry import Backoff
 
 M = TypeVar("M", bound=Message)
 Handler = Callable[[M | None, M | None], None]

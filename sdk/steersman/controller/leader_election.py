@@ -19,11 +19,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from steersman import errors
+from steersman._base.log import get_logger
+from steersman._base.running_time import boot_time
 from steersman.clock import Clock, to_timestamp
 from steersman.coordination.v1.lease_pb2 import Lease
-from steersman.log import get_logger
 from steersman.resource import ResourceClient
-from steersman.running_time import boot_time
 
 log = get_logger(__name__)
 

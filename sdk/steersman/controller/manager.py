@@ -24,7 +24,8 @@ from google.protobuf.message import Message
 from prometheus_client import CollectorRegistry
 
 from steersman import kinds
-from steersman.arguments import check_plain
+from steersman._base.log import get_logger
+from steersman._client.arguments import check_plain
 from steersman.client import Api
 from steersman.clock import Clock, current_clock
 from steersman.controller.controller import Controller, ReconcileMetrics
@@ -34,7 +35,6 @@ from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.controller.owners import owned, owner_of
 from steersman.controller.reconciler import Decorator, of_key
 from steersman.controller.workqueue import WorkQueue
-from steersman.log import get_logger
 from steersman.resource import ResourceClient
 
 log = get_logger(__name__)

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Hashable
 from typing import Generic, TypeVar
 
-from steersman.retry import JITTER, Backoff, Bucket
+from steersman._base.retry import JITTER, Backoff, Bucket
 
 K = TypeVar("K", bound=Hashable)
 

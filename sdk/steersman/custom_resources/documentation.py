@@ -7,8 +7,8 @@ from typing import Any
 
 from steersman import kinds
 from steersman.custom_resources.kind import CustomKind
-from steersman.manifests import codec
-from steersman.rules.custom_resources.definition import schema_of
+from steersman.messages import codec
+from steersman.rules.validation.custom_resource_definition import schema_of
 
 
 def texts_of(descriptor: Any) -> tuple[str, dict[str, str]]:

@@ -19,7 +19,8 @@ from typing_extensions import override
 from steersman import messages
 from steersman.kinds import Kind
 from steersman.messages import exact_values
-from steersman.rules.custom_resources import schema, service_names, status_files
+from steersman.rules.crd_descriptors import service_names, status_files
+from steersman.rules.crd_schema import schema
 
 # The messages of different clusters, and of one kind over time, have the same names. Here they also have a package.
 PACKAGE = "steersman.custom"

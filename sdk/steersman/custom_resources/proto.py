@@ -23,11 +23,11 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto
 from steersman import kinds
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import CustomKind, kinds_of
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import annotations_pb2
-from steersman.rules.custom_resources import definition as rules
-from steersman.rules.custom_resources import service_names
-from steersman.rules.custom_resources.schema import DEPTH_MAX
+from steersman.rules.crd_descriptors import service_names
+from steersman.rules.crd_schema.schema import DEPTH_MAX
+from steersman.rules.validation import custom_resource_definition as rules
 
 _F = FieldDescriptorProto
 _SCALARS: dict[int, dict[str, Any]] = {

@@ -67,6 +67,10 @@ class _OldModuleFinder:
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
+        if name in names.MOVED or name.startswith(tuple(f"{package}." for package in names.MOVED)):
+            from steersman.deprecated import modules
+
+            return modules.moved_spec(name)
         # A user's own package `scheduler` has none.
         if name not in names.MODULES or name.rpartition(".")[0] not in _installed:
             return None

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import importlib
+import importlib.util
 import sys
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
 from pkgutil import resolve_name
 from types import ModuleType
 
-from steersman.deprecated.names import ADAPTERS, MODULES, RENAMED
+from steersman.deprecated.names import ADAPTERS, MODULES, MOVED, RENAMED
 from steersman.deprecated.warning import warn_renamed
 
 
@@ -26,6 +27,29 @@ def old_name(module: str, name: str) -> object:
 def spec(name: str) -> ModuleSpec:
     """Return the spec of an old module."""
     return ModuleSpec(name, _OldModuleLoader())
+
+
+def moved_spec(name: str) -> ModuleSpec | None:
+    """Return the spec of a module of `MOVED`, or of one in such a package; None if today has no such module."""
+    old = max((each for each in MOVED if f"{name}.".startswith(f"{each}.")), key=len)
+    found = importlib.util.find_spec(MOVED[old] + name.removeprefix(old))
+    if found is None:
+        return None
+    return ModuleSpec(name, _MovedModuleLoader(found.name), is_package=found.submodule_search_locations is not None)
+
+
+class _MovedModuleLoader(Loader):
+    def __init__(self, new_name: str) -> None:
+        self._new_name = new_name
+
+    def exec_module(self, module: ModuleType) -> None:
+        warn_renamed(module.__name__, self._new_name)
+        new = importlib.import_module(self._new_name)
+        if hasattr(new, "__path__"):
+            # With the new package's path, Python would load its modules a second time.
+            vars(module)["__getattr__"] = lambda attribute: getattr(new, attribute)
+        else:
+            sys.modules[module.__name__] = new
 
 
 class _OldModuleLoader(Loader):

@@ -1,7 +1,7 @@
 """The names of earlier releases, and what stands for them today.
 
-A name is written "module:Name" or "module:Class.member". `tools/compat` reads these tables too. All entries are from
-release 33aeb18.
+A name is written "module:Name" or "module:Class.member". `tools/compat` reads these tables too. All entries but `MOVED`
+are from release 33aeb18.
 """
 
 _CLIENT = "steersman.deprecated.client"
@@ -27,6 +27,35 @@ MODULES = {
     "scheduler.requests": "scheduler.model.resource_requests",
     "scheduler.terms": "scheduler.model.affinity_terms",
     "scheduler.volumes": "scheduler.model.volumes",
+}
+
+# Internal modules of release fe2eb58f. A package stands for its other modules too.
+MOVED = {
+    **{
+        f"steersman{old}.{name}": f"{new}.{name}"
+        for old, new, modules in (
+            ("", "component_base", "node_channels"),
+            ("", "component_base.certificates", "pod_identity renewal"),
+            ("", "steersman._base", "log retry transport"),
+            ("", "steersman._client", "arguments namespaces object_list outage versions xds"),
+            ("", "steersman.messages", "descriptors"),
+            ("", "steersman.rules", "cel patterns selectors"),
+            ("", "steersman.server", "pki"),
+            (".manifests", "steersman._yaml", "text"),
+            (".manifests", "steersman.messages", "codec older_versions"),
+            (".rules", "steersman.rules.nodes", "heartbeats reserved_names round_trips"),
+            (".rules", "steersman.rules.pods", "node_affinity pod_resources pod_security qos static_pods"),
+            (".rules", "steersman.rules.services", "endpoints ip_families"),
+            (".rules", "steersman.rules.volumes", "csi_volumes persistent_volumes"),
+            (".rules", "steersman.rules.workloads", "autoscaling int_or_string revisions"),
+            (".rules.custom_resources", "steersman.rules.crd_descriptors", "proto_file service_names"),
+            (".server", "component_base", "apiserver_addresses metrics mounts"),
+            (".server", "component_base.certificates", "certificate_manager certificate_requests"),
+        )
+        for name in modules.split()
+    },
+    "steersman.rules.custom_resources": "steersman.rules.crd_schema",
+    "steersman.rules.custom_resources.definition": "steersman.rules.validation.custom_resource_definition",
 }
 
 # The same object or member under another name.
@@ -74,7 +103,7 @@ RENAMED = {
     "scheduler.requests:counts_unasked": "scheduler.model.resource_requests:is_scored_by_default",
     "scheduler.requests:demand_of": "scheduler.model.resource_requests:resource_request_of",
     "scheduler.terms:AllOf": "scheduler.model.affinity_terms:AllSelectors",
-    "scheduler.terms:NodeTerm": "steersman.rules.node_affinity:NodeTerm",
+    "scheduler.terms:NodeTerm": "steersman.rules.pods.node_affinity:NodeTerm",
     "scheduler.terms:PodChoice": "scheduler.model.affinity_terms:PodSelector",
 }
 

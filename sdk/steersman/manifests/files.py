@@ -13,7 +13,8 @@ from typing import Any, NamedTuple
 
 from google.protobuf.message import Message
 
-from steersman.manifests import codec, text
+from steersman._yaml import text
+from steersman.messages import codec
 
 SUFFIXES = (".yaml", ".yml", ".json")
 DOWNLOAD_TIMEOUT_S = 30.0

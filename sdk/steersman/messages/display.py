@@ -32,7 +32,7 @@ def extend_value(message_class: Any) -> None:
 
 
 def _value_of(message: Any) -> Any:
-    from steersman.manifests import codec
+    from steersman.messages import codec
 
     # An unset time would be one of 1970.
     is_unset = isinstance(message, Timestamp) and not message.ByteSize()
@@ -42,14 +42,14 @@ def _value_of(message: Any) -> Any:
 def _repr(original: Any) -> Any:
     def __repr__(self: Any) -> str:
         from steersman import kinds
-        from steersman.manifests import codec
-        from steersman.manifests.files import yaml_of
+        from steersman._yaml import text
+        from steersman.messages import codec
 
         try:
             try:
-                return yaml_of([codec.encode_object(self)])
+                return text.dump([codec.encode_object(self)])
             except kinds.UnknownKindError:
-                return yaml_of([codec.encode_value(self)])
+                return text.dump([codec.encode_value(self)])
         except ValueError:
             # Fields that hold JSON may hold something else.
             return str(original(self))
@@ -59,11 +59,11 @@ def _repr(original: Any) -> Any:
 
 def yaml_of_list(messages: Iterable[Any]) -> str:
     """Return messages as a list in a manifest."""
-    from steersman.manifests import codec
-    from steersman.manifests.files import yaml_of
+    from steersman._yaml import text
+    from steersman.messages import codec
 
     try:
-        return yaml_of([[codec.encode_value(each) for each in messages]])
+        return text.dump([[codec.encode_value(each) for each in messages]])
     except ValueError:
         return str(list(messages))
 

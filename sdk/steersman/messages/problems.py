@@ -20,7 +20,7 @@ _INTEGERS = {
 
 def problem_of(descriptor: Descriptor, values: Mapping[str, Any]) -> str | None:
     """Return the first problem of a message's fields, such as "spec.paused: expected True or False, got 'x'"."""
-    from steersman.manifests.codec import unknown_field
+    from steersman.messages.codec import unknown_field
 
     fields = fields_of(descriptor)
     for name, value in values.items():

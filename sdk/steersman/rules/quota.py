@@ -8,8 +8,8 @@ from itertools import chain
 from typing import Any
 
 from steersman import quantity
-from steersman.rules.pod_resources import combine
-from steersman.rules.qos import BEST_EFFORT, qos_class
+from steersman.rules.pods.pod_resources import combine
+from steersman.rules.pods.qos import BEST_EFFORT, qos_class
 
 Usage = dict[str, Decimal]
 """Amounts by resource name of the quota."""

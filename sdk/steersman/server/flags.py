@@ -5,17 +5,12 @@ from __future__ import annotations
 import argparse
 import ipaddress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from typing_extensions import override
 
 from steersman.server import logs
 from steersman.server.run import StartError
 from steersman.server.tls import TLSFiles
-
-if TYPE_CHECKING:
-    # Imported by the functions that need it: it is slow, and most services have no leader.
-    from steersman.controller.leader_election import LeaderElection
 
 
 class HelpFormatter(argparse.ArgumentDefaultsHelpFormatter, argparse.RawDescriptionHelpFormatter):
@@ -100,7 +95,7 @@ def add_apiserver_flags(target: argparse.ArgumentParser) -> None:
 
 def add_heartbeat_flag(group: argparse._ArgumentGroup) -> None:
     """Add the flag that apiservers, controllers and node agents of a cluster must agree on."""
-    from steersman.rules.heartbeats import INTERVAL_MAX_S, INTERVAL_S
+    from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S, INTERVAL_S
 
     group.add_argument(
         "--node-heartbeat-interval",
@@ -111,61 +106,6 @@ def add_heartbeat_flag(group: argparse._ArgumentGroup) -> None:
         help="interval of the nodes' heartbeats, with which their timeouts and the fence grow; the same for all "
         "apiservers, controllers and node agents",
     )
-
-
-def add_election_flags(target: argparse.ArgumentParser) -> None:
-    """Add the flags of a service of which one replica works at a time."""
-    from steersman.controller.leader_election import LeaderElection
-
-    group = target.add_argument_group("leader election")
-    group.add_argument(
-        "--leader-elect",
-        action=argparse.BooleanOptionalAction,
-        default=False,
-        help="work only while holding the service's Lease in kube-system; for several replicas",
-    )
-    group.add_argument(
-        "--leader-elect-likely-alone",
-        action="store_true",
-        help="hold the Lease for minutes until another replica appears; for one replica at most",
-    )
-    for name, default, text in (
-        (
-            "lease-duration",
-            LeaderElection.lease_duration_s,
-            "time after which another replica may take over",
-        ),
-        (
-            "renew-deadline",
-            LeaderElection.renew_deadline_s,
-            "time after which a leader without a renewal stops",
-        ),
-        ("retry-period", LeaderElection.retry_period_s, "time between attempts to acquire or renew the lease"),
-    ):
-        group.add_argument(f"--leader-elect-{name}", type=float, default=default, metavar="SECONDS", help=text)
-
-
-def election(arguments: argparse.Namespace) -> LeaderElection | None:
-    """Return the leader election, whose Lease is in kube-system; None without one.
-
-    Raises:
-        SystemExit: they contradict each other.
-    """
-    if not arguments.leader_elect:
-        return None
-    from steersman.controller.leader_election import LeaderElection
-
-    try:
-        return LeaderElection(
-            "kube-system",
-            arguments.leader_elect_lease_duration,
-            arguments.leader_elect_renew_deadline,
-            arguments.leader_elect_retry_period,
-            arguments.leader_elect_likely_alone,
-        )
-    except ValueError:
-        text = "lease duration, renew deadline and retry period must each be longer than the next"
-        raise SystemExit(f"error: --leader-elect: {text}") from None
 
 
 def networks(text: str) -> tuple[str, ...]:

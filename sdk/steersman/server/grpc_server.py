@@ -13,7 +13,7 @@ from grpcwire.server.listener import BindError, Listener, SharedSockets
 from grpcwire.server.method_table import MethodTable
 from grpcwire.server.server_connection import BUFFERED_MAX, Limits, ServerConnection
 
-from steersman import transport
+from steersman._base import transport
 from steersman.server.authorization import RestrictedHandler
 from steersman.server.grpcio_server import GrpcioServer
 from steersman.server.reflection import SERVICE_NAME as REFLECTION

@@ -13,7 +13,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from grpc_reflection.v1alpha import reflection, reflection_pb2
 from typing_extensions import override
 
-from steersman import descriptors
+from steersman.messages import descriptors
 
 SERVICE_NAME = reflection.SERVICE_NAME
 

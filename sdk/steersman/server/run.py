@@ -31,9 +31,9 @@ def run(
     # Not from the server, which needs packages that programs with the SDK alone do not have.
     from grpcwire.server.listener import BindError
 
-    from steersman.formats import UnsupportedFormat
+    from steersman._base.formats import UnsupportedFormat
+    from steersman._base.transport import UnknownTransportError
     from steersman.server.tls import TLSFileError
-    from steersman.transport import UnknownTransportError
 
     async def supervise() -> None:
         stop = asyncio.Event()

@@ -12,7 +12,7 @@ from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
 from steersman import errors
-from steersman.log import get_logger
+from steersman._base.log import get_logger
 
 log = get_logger(__name__)
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Self
 
 from steersman import errors
-from steersman.log import get_logger
+from steersman._base.log import get_logger
 from steersman.streams.duplex import Duplex
 
 log = get_logger(__name__)

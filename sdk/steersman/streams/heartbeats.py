@@ -5,14 +5,15 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from steersman import errors, transport
+from steersman import errors
+from steersman._base import transport
+from steersman._base.log import get_logger
+from steersman._base.retry import Backoff
+from steersman._base.running_time import RunningTimeout
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.core.v1.node_pb2 import NodeHeartbeatRequest, NodeHeartbeatResponse, NodeHeartbeatStart
-from steersman.log import get_logger
-from steersman.retry import Backoff
-from steersman.rules.heartbeats import INTERVAL_S, scaled
-from steersman.running_time import RunningTimeout
+from steersman.rules.nodes.heartbeats import INTERVAL_S, scaled
 from steersman.streams.duplex import Duplex
 
 log = get_logger(__name__)

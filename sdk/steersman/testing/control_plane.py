@@ -12,10 +12,10 @@ from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 
+from steersman._base.retry import JITTER
 from steersman.client import Api, connect
 from steersman.clock import Clock, use_clock
 from steersman.controller.informer import MutationDetector, SharedObjects
-from steersman.retry import JITTER
 from steersman.server import logs
 from steersman.testing.environment import Environment, service
 from steersman.testing.fake_node import FakeNode

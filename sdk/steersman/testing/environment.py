@@ -14,7 +14,7 @@ from typing import cast
 from steersman import config
 from steersman.clock import Clock
 from steersman.config import Context
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles
 from steersman.testing import services
 

@@ -16,7 +16,7 @@ from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node, Pod
 from steersman.quantity import canonical
 from steersman.rules.conditions import FINISHED, set_condition
-from steersman.rules.heartbeats import INTERVAL_MAX_S
+from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S
 from steersman.server.tls import TLSFiles
 from steersman.streams.duplex import Duplex
 from steersman.streams.heartbeats import HeartbeatStream

@@ -15,7 +15,7 @@ from etcd.log_pb2 import LeaseRecord, SnapshotHead, SnapshotTail, SnapshotVersio
 from etcd.rpc_pb2 import AlarmMember
 from google.protobuf.message import DecodeError
 from google.protobuf.unknown_fields import UnknownFieldSet
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from store.lease.table import Lease
 from store.membership import Members

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from etcd.log_pb2 import Frame, HardState, Identity
 from google.protobuf.message import DecodeError
-from steersman import atomic_file, formats
+from steersman._base import atomic_file, formats
 
 from store.raft.log.allocation import NO_SPACE, allocate
 from store.raft.log.fsync import DataCorrupt, write_all

@@ -15,7 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from steersman.pki import Authority, write_identity
+from steersman.server.pki import Authority, write_identity
 from steersman.server.tls import TLSFiles, server_context
 
 from addons.image_cache.images import Images

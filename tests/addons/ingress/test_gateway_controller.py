@@ -16,8 +16,8 @@ from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.controller.event_recorder import EventRecorder
 from steersman.core.v1 import Secret
 from steersman.custom_resources import discovery
-from steersman.manifests import codec
-from steersman.pki import Authority
+from steersman.messages import codec
+from steersman.server.pki import Authority
 from steersman.testing import ControlPlane, control_plane
 
 from addons.ingress.backends import Backends

@@ -10,13 +10,13 @@ import pytest
 from steersman import kinds
 from steersman.apps.v1 import ControllerRevision
 from steersman.core.v1 import Pod
-from steersman.manifests import codec
-from steersman.server.spdy_dictionary import DICTIONARY
+from steersman.messages import codec
 
 from addons.kube_api.encoding import bodies, go_structs, json_form, schema_props, wire
 from addons.kube_api.encoding.status import BadRequest
 from addons.kube_api.rest import discovery, openapi
 from addons.kube_api.rest.resources import Catalog
+from component_base.spdy_dictionary import DICTIONARY
 from tests.apiserver.objects import deployment
 from tests.support.apiserver.fuzz import scramble
 

@@ -8,7 +8,7 @@ from steersman import errors
 from steersman.apps.v1 import Deployment
 from steersman.autoscaling.v2 import HorizontalPodAutoscaler
 from steersman.core.v1 import Secret
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import MERGE_PATCH
 
 from tests.apiserver.custom_resources.definitions import create, definition, version

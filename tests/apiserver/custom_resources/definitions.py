@@ -7,7 +7,7 @@ from typing import Any
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api, ResourceClient
 from steersman.custom_resources.kind import kinds_of
-from steersman.manifests import codec
+from steersman.messages import codec
 
 SPEC = {
     "type": "object",

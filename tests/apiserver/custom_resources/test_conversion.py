@@ -16,10 +16,10 @@ from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.apiextensions.v1.conversion_webhook_pb2 import ConversionRequest, ConversionResponse
 from steersman.client import Api, ResourceClient
 from steersman.custom_resources.kind import kinds_of
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.server.grpc_server import GrpcServer
 
-from apiserver.custom_resources.conversion import METHOD
+from apiserver.apiextensions.conversion import METHOD
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.support.apiserver.conversion import TOGETHER, converted, two_versions
 from tests.support.apiserver.server import Served

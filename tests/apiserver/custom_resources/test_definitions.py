@@ -8,9 +8,9 @@ import pytest
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.conditions import condition
-from steersman.rules.custom_resources.schema import DEPTH_MAX, FIELDS_MAX, VIOLATIONS_MAX
+from steersman.rules.crd_schema.schema import DEPTH_MAX, FIELDS_MAX, VIOLATIONS_MAX
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.support.apiserver.server import Served

@@ -8,11 +8,10 @@ from typing import Any
 import pytest
 from google.protobuf import descriptor_pool, message_factory
 from steersman import errors
-from steersman.cel.environment import Environment
-from steersman.cel.field_names import FieldNames
 from steersman.client import Api
-from steersman.manifests import codec
-from steersman.messages import exact_values
+from steersman.messages import codec, exact_values
+from steersman.rules.cel.environment import Environment
+from steersman.rules.cel.field_names import FieldNames
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 from tests.apiserver.custom_resources.exact_values import (

@@ -8,7 +8,7 @@ import pytest
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import JSON_PATCH
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version

@@ -12,7 +12,7 @@ from grpc_reflection.v1alpha import reflection_pb2
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from apiserver.storage.interface import KEY_ROOT
 from tests.apiserver.custom_resources.definitions import SPEC, client_of, create, custom, definition, version

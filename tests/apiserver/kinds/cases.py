@@ -12,7 +12,7 @@ from typing import Any
 from steersman import kinds
 from steersman.errors import FieldViolation
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.validation import meta, quantities
 
 from apiserver import strategies

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.validation.workloads import cron, indexes
 
 from tests.apiserver.kinds.cases import GONE, Changes, created, edited, refused, refused_status, refused_update

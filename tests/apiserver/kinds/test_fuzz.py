@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from google.protobuf.message import Message
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver.kinds.cases import prepared, strategy_of, violations
 from tests.sdk import manifests

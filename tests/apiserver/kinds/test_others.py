@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 import pytest
-from steersman.pki import Authority
 from steersman.rules.validation import certificates, signers
+from steersman.server.pki import Authority
 
 from tests.apiserver.kinds.cases import GONE, Changes, created, refused, refused_status, refused_update
 

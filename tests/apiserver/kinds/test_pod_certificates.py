@@ -12,8 +12,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import NameOID
 from steersman.core.v1 import Pod
-from steersman.manifests import codec
-from steersman.pki import Authority
+from steersman.messages import codec
+from steersman.server.pki import Authority
 
 from controllers.pod_certificates import plan
 from tests.apiserver.kinds.cases import GONE, Changes, created, refused, refused_status, refused_update

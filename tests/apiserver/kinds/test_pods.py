@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
 
 from tests.apiserver.kinds.cases import GONE, Changes, created, refused, refused_update
 

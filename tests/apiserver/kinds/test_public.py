@@ -13,7 +13,9 @@ from typing import Any
 
 import pytest
 from steersman import kinds
-from steersman.manifests import codec, files, text
+from steersman._yaml import text
+from steersman.manifests import files
+from steersman.messages import codec
 
 from tests.apiserver.kinds.cases import prepared, violations
 from tests.sdk.manifests import FOLDER

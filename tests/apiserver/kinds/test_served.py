@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from steersman import errors, kinds
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import MERGE_PATCH
 
 from tests.sdk import manifests

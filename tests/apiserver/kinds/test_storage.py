@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import PersistentVolume
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver.kinds.cases import GONE, Changes, created, edited, refused, refused_update
 

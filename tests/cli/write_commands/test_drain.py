@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steer.ops.drain_plan import MIRROR, DrainOptions, plan
+from steer.drain.drain_plan import MIRROR, DrainOptions, plan
 from steersman.core.v1 import Pod
 
 SETS = {("default", "agent")}

@@ -6,9 +6,9 @@ from typing import Any
 
 import click
 import pytest
-from steer.args import edits, kubectl_flags, params
-from steer.args.edits import MapEdit, Taint
 from steer.errors import CommandError
+from steer.flags import edits, kubectl_flags, params
+from steer.flags.edits import MapEdit, Taint
 
 
 def test_names_precede_edits() -> None:

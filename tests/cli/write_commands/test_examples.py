@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from steersman import config
 from steersman.config import Context
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from tests.support.cli.command_tree import every
 from tests.support.cli.write_commands import Steer

@@ -7,9 +7,10 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from steer.apply import diff
 from steer.commands.patch import parse
+from steer.edit import edit_buffer, merge_patch
 from steer.errors import CommandError
-from steer.ops import diff, edit_buffer, merge_patch
 
 LEAVES = st.integers() | st.text(max_size=3) | st.lists(st.integers(), max_size=2)
 TREES = st.dictionaries(

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from steer.apply import prune
 from steer.errors import CommandError
-from steer.ops import prune
 from steersman.core.v1 import ConfigMap
 from steersman.kinds import UnknownKindError
 

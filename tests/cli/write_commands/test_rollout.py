@@ -7,9 +7,9 @@ import json
 from collections.abc import AsyncIterator
 
 import pytest
-from steer.args.resources import Target
 from steer.commands import rollout
 from steer.errors import CommandError
+from steer.selection.resources import Target
 from steersman import errors, kinds
 from steersman.apps.v1 import ControllerRevision, StatefulSet
 from steersman.client import DELETED, Api

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from steer.errors import CommandError
-from steer.ops import rollout_status
+from steer.wait import rollout_status
 from steersman.apps.v1 import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
 
 

@@ -14,8 +14,8 @@ from steersman.client import Api
 from steersman.core.v1 import Node
 from steersman.metrics.v1 import PodMetrics
 from steersman.nodeagent.v1 import ContainerUsage, GetUsageRequest, NodeUsage
-from steersman.pki import Authority
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver

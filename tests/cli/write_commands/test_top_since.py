@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from steer.columns import usage_history
-from steer.views import containers
+from steer.dashboard.data import containers
 from steersman import errors
 from steersman.autoscaling.v2 import MetricSpec
 from steersman.client import Api
@@ -19,13 +19,13 @@ from steersman.clock import RealClock
 from steersman.core.v1 import Namespace
 from steersman.dashboard.v1 import UsageRequest
 from steersman.metrics.v1.metrics_pb2 import QueryRangeRequest, QueryRangeResponse
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from controllers.horizontal_pod_autoscaler.queried_metrics import QueriedMetrics
 from tests.apiserver.access import binding
 from tests.store.process import free_port

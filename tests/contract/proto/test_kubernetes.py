@@ -18,7 +18,7 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
 from google.protobuf.message import Message
 from steersman import kinds
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.sdk import manifests
 

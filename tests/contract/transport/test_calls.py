@@ -9,7 +9,7 @@ from typing import Any
 import grpc
 import pytest
 from grpc.aio import EOF
-from steersman.transport import GRPCIO, GRPCWIRE
+from steersman._base.transport import GRPCIO, GRPCWIRE
 
 from tests.support.echo_server import SERVICE, Served, grpcio_channel, grpcwire_channel
 from tests.support.eventually import eventually

@@ -10,7 +10,7 @@ import grpc
 import pytest
 from grpcwire.client.channel import Channel, ChannelOptions
 from grpcwire.server.method import AuthenticatedHandler, Batch
-from steersman import transport
+from steersman._base import transport
 from steersman.server.grpc_server import GrpcServer
 
 from tests.support.eventually import eventually

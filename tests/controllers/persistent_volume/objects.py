@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.storage.v1 import StorageClass
 
 DRIVER = "disks.example.com"

@@ -8,8 +8,8 @@ import pytest
 from steersman import errors
 from steersman.client import Api
 from steersman.controller.manager import Manager
-from steersman.node_channels import node_channels
 
+from component_base.node_channels import node_channels
 from controllers.csi.client import CSIClient
 from controllers.persistent_volume.controller import PersistentVolumeController
 from controllers.persistent_volume.provisioner import VolumeProvisioner

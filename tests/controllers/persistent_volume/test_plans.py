@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steersman.rules.persistent_volumes import BIND_COMPLETED, PROVISIONED_BY, SELECTED_NODE, claim_of, class_of
-from steersman.rules.persistent_volumes import volume_of as value_of
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, PROVISIONED_BY, SELECTED_NODE, claim_of, class_of
+from steersman.rules.volumes.persistent_volumes import volume_of as value_of
 
 from controllers.persistent_volume import claim_plan, volume_plan
 from controllers.persistent_volume.claim_plan import Bind, Lose, Provision, Step, Wait

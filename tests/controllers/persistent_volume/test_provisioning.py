@@ -10,8 +10,8 @@ from google.protobuf.message import Message
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Secret
-from steersman.rules.csi_volumes import WITH_SIDECARS
-from steersman.rules.persistent_volumes import SELECTED_NODE
+from steersman.rules.volumes.csi_volumes import WITH_SIDECARS
+from steersman.rules.volumes.persistent_volumes import SELECTED_NODE
 from steersman.storage.v1 import CSINode
 
 from controllers.csi.client import CALLS_MAX, WORKERS

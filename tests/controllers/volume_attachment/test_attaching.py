@@ -7,8 +7,8 @@ from google.protobuf.message import Message
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Node
-from steersman.rules.csi_volumes import unique_name
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
+from steersman.rules.volumes.csi_volumes import unique_name
 
 from tests.apiserver.objects import pod
 from tests.controllers.persistent_volume.objects import DRIVER, claim, storage_class

@@ -6,11 +6,11 @@ from steersman import testing, until
 from steersman.apps.v1 import StatefulSet
 from steersman.controller.manager import Manager
 from steersman.core.v1 import Node
-from steersman.node_channels import node_channels
-from steersman.rules.csi_volumes import attachment_name, unique_name
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
+from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 from steersman.testing import run_virtual
 
+from component_base.node_channels import node_channels
 from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.node.controller import NodeSettings as NodeSettings
 from controllers.node.ipam import PodNetwork

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import Node, Pod
-from steersman.rules.csi_volumes import attachment_name, unique_name
-from steersman.rules.heartbeats import FAILOVER, FENCED
+from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
+from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 from steersman.storage.v1 import VolumeAttachment
 
 from controllers.pod_gc.plan import OUT_OF_SERVICE

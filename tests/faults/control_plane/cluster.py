@@ -12,19 +12,19 @@ from functools import partial
 from pathlib import Path
 
 from steersman import config, kinds
+from steersman._base.retry import JITTER
 from steersman.client import connect
 from steersman.clock import RealClock, current_clock
 from steersman.config import Context
 from steersman.controller.leader_election import LeaderElection
 from steersman.controller.manager import Manager
-from steersman.node_channels import node_channels
-from steersman.retry import JITTER
 from steersman.server import grpc_server
 from steersman.testing.environment import Environment
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
 from apiserver.storage.etcd import open_channels
+from component_base.node_channels import node_channels
 from controllers.bootstrap import CONTROLLERS, NAME, ControllerSettings, control
 from controllers.garbage_collector.controller import GarbageCollector
 from controllers.node.controller import NodeSettings

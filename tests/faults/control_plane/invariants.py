@@ -10,7 +10,7 @@ from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.rules.conditions import FINISHED, has_condition, is_active, is_ready, is_terminating
-from steersman.rules.failover import is_replaceable
+from steersman.rules.nodes.failover import is_replaceable
 
 from tests.faults.control_plane import node as events
 from tests.faults.control_plane.cluster import Cluster

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from csi.device_plugin_pb2 import ContainerAllocateResponse
 from steersman.core.v1.pod_pb2 import Pod
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from addons.local_volumes.records import Record, Records, id_of
 from host.services.program import Program

@@ -18,7 +18,7 @@ from pathlib import Path
 import grpc
 import yaml
 from steersman import kinds, testing
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.parity.pods.runtime import RecordingRuntime
 from tests.support.eventually import eventually

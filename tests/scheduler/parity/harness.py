@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 from steersman.core.v1 import Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, Service
-from steersman.rules.persistent_volumes import claim_of, class_of, volume_of
+from steersman.rules.volumes.persistent_volumes import claim_of, class_of, volume_of
 from steersman.storage.v1 import StorageClass
 
 from scheduler.columns.cluster import Cluster

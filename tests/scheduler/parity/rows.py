@@ -15,8 +15,8 @@ from typing import Any
 import yaml
 from steersman.core.v1 import Node, PersistentVolume, PersistentVolumeClaim, Pod, Service
 from steersman.core.v1 import NodeAffinity as NodeAffinityMessage
-from steersman.manifests import codec
-from steersman.rules.node_affinity import node_term
+from steersman.messages import codec
+from steersman.rules.pods.node_affinity import node_term
 from steersman.storage.v1 import CSINode, StorageClass
 
 from scheduler.plugins.node_resources_fit import ScoringStrategy

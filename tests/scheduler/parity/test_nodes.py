@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from steersman.rules.node_affinity import NodeTerm
+from steersman.rules.pods.node_affinity import NodeTerm
 
 from scheduler.plugins.image_locality import ImageLocality
 from scheduler.plugins.node_affinity import NodeAffinity

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.policy.v1 import PodDisruptionBudget
 
 from scheduler.core.framework import SelectedNode

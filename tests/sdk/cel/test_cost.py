@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from steersman.cel.environment import DYNAMIC, Environment, EvaluationError, ExpressionError
-from steersman.cel.field_names import FieldNames
 from steersman.core.v1 import ConfigMap, Pod
+from steersman.rules.cel.environment import DYNAMIC, Environment, EvaluationError, ExpressionError
+from steersman.rules.cel.field_names import FieldNames
 
 NAMES = FieldNames()
 ENVIRONMENT = Environment(NAMES, {"object": ConfigMap.DESCRIPTOR, "pod": Pod.DESCRIPTOR, "x": DYNAMIC})

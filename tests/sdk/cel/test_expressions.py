@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 import yaml
 from steersman.apps.v1 import Deployment
-from steersman.cel.environment import BOOL, DYNAMIC, STRING, Environment, EvaluationError, ExpressionError
-from steersman.cel.field_names import FieldNames
-from steersman.manifests import codec
+from steersman.messages import codec
+from steersman.rules.cel.environment import BOOL, DYNAMIC, STRING, Environment, EvaluationError, ExpressionError
+from steersman.rules.cel.field_names import FieldNames
 
 DEPLOYMENT = """
 metadata:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from steersman.cel.environment import BOOL, Environment, EvaluationError, ExpressionError
-from steersman.cel.field_names import FieldNames
-from steersman.cel.functions.authorizer import AccessQuestion
 from steersman.expression.v1.values_pb2 import Authorizer
+from steersman.rules.cel.environment import BOOL, Environment, EvaluationError, ExpressionError
+from steersman.rules.cel.field_names import FieldNames
+from steersman.rules.cel.functions.authorizer import AccessQuestion
 
 ENVIRONMENT = Environment(FieldNames(), {"authorizer": Authorizer.DESCRIPTOR})
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 from steersman.apps.v1 import Deployment
-from steersman.cel.environment import Environment, ExpressionError
-from steersman.cel.field_names import FieldNames
+from steersman.rules.cel.environment import Environment, ExpressionError
+from steersman.rules.cel.field_names import FieldNames
 
 ENVIRONMENT = Environment(FieldNames(), {"object": Deployment.DESCRIPTOR}, literals=Deployment.DESCRIPTOR)
 

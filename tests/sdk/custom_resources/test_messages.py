@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from steersman import kinds
 from steersman.custom_resources import proto
-from steersman.manifests import codec
+from steersman.messages import codec
 
 
 @pytest.fixture

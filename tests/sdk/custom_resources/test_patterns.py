@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from steersman.rules.custom_resources.patterns import scope_flags
-from steersman.rules.custom_resources.validation import SchemaValidator
+from steersman.rules.crd_schema.patterns import scope_flags
+from steersman.rules.crd_schema.validation import SchemaValidator
 
 
 @pytest.mark.parametrize(

@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 from steersman.custom_resources import proto
 from steersman.custom_resources.kind import kinds_of
-from steersman.manifests import codec
-from steersman.messages import exact_values
-from steersman.rules.custom_resources import definition as rules
+from steersman.messages import codec, exact_values
+from steersman.rules.validation import custom_resource_definition as rules
 
 HEAD = """syntax = "proto3";
 package example.com.v1;

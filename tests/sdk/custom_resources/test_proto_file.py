@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from steersman import kinds
 from steersman.custom_resources.kind import CustomKind, kinds_of
-from steersman.manifests import codec
-from steersman.rules.custom_resources import definition as rules
-from steersman.rules.custom_resources.proto_file import proto_file
+from steersman.messages import codec
+from steersman.rules.crd_descriptors.proto_file import proto_file
+from steersman.rules.validation import custom_resource_definition as rules
 
 from tests.apiserver.custom_resources.definitions import definition, version
 

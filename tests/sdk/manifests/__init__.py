@@ -7,7 +7,7 @@ import functools
 from pathlib import Path
 from typing import Any
 
-from steersman.manifests import text
+from steersman._yaml import text
 
 FOLDER = Path(__file__).resolve().parent
 

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from google.protobuf.message import Message
-from steersman.manifests import codec
+from steersman.messages import codec
 
 
 def way_and_back(document: dict[str, Any]) -> tuple[Message, dict[str, Any]]:

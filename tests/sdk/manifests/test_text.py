@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 from steersman import config
-from steersman.manifests import files, text
+from steersman._yaml import text
+from steersman.manifests import files
 
 MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  k: %s\n"
 AS_JSON = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "ä😀"}}

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from steersman.core.v1 import Container, ResourceRequirements
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import ObjectMeta
 
 

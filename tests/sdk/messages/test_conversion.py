@@ -14,7 +14,7 @@ import yaml
 from steersman import kinds
 from steersman.apps.v1 import DeploymentSpec
 from steersman.core.v1 import Container, Pod, ResourceRequirements, ServicePort, Volume
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.meta.v1 import LabelSelector, ObjectMeta
 
 ROOT = Path(__file__).resolve().parents[3]

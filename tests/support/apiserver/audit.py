@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 import yaml
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, AuditSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.support.apiserver.server import Served
 
 RULES: list[dict[str, Any]] = [

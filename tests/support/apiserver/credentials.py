@@ -9,7 +9,7 @@ from steersman.authorization.v1 import SelfSubjectAccessReview
 from steersman.certificates.v1 import PodCertificateRequest
 from steersman.client import Api
 from steersman.core.v1 import Node, Secret
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.apiserver import access
 from tests.apiserver.objects import pod

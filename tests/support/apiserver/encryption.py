@@ -9,12 +9,12 @@ from typing import Any
 
 from steersman.client import Api
 from steersman.core.v1 import Secret
-from steersman.node_channels import node_channels
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings
+from component_base.node_channels import node_channels
 from tests.support.apiserver.server import Served
 
 WORD = b"swordfish-in-the-store"

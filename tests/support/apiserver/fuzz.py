@@ -6,7 +6,7 @@ import random
 from typing import Any
 
 from google.protobuf.descriptor import FieldDescriptor
-from steersman.manifests import codec
+from steersman.messages import codec
 
 DEPTH_MAX = 7
 TEXTS = [

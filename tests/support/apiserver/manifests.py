@@ -2,7 +2,7 @@
 
 import json
 
-from steersman.manifests import codec
+from steersman.messages import codec
 
 
 def web(main=None, pod=None, **spec):

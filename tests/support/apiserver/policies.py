@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import yaml
-from steersman.manifests import codec
+from steersman.messages import codec
 
 REPLICAS = """
 apiVersion: admissionregistration.k8s.io/v1

@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 from steersman.client import Api, connect
 from steersman.config import Context
-from steersman.node_channels import node_channels
-from steersman.pki import Authority, key_pem, new_key, write_identity
+from steersman.server.pki import Authority, key_pem, new_key, write_identity
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange, TokenSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 
 
 @dataclass

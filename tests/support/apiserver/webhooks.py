@@ -6,7 +6,7 @@ from typing import Any
 
 import yaml
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from tests.support.apiserver.server import Served
 from tests.support.eventually import eventually

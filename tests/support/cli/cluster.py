@@ -17,13 +17,13 @@ from typing import Any, TypeVar
 from steersman import config
 from steersman.client import Api, connect
 from steersman.core.v1 import Namespace, ServiceAccount
-from steersman.node_channels import node_channels
-from steersman.pki import Authority, key_pem, new_key, write_identity
+from steersman.server.pki import Authority, key_pem, new_key, write_identity
 from steersman.server.tls import TLSFiles
 
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange, TokenSettings
 from apiserver.storage.memory import MemoryStorage
+from component_base.node_channels import node_channels
 from tests.support.steer_command import Done, run_steer
 
 T = TypeVar("T")

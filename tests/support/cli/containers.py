@@ -10,8 +10,8 @@ import grpc
 import pytest
 from steersman.core.v1 import Node, Pod
 from steersman.core.v1 import pod_pb2 as messages
-from steersman.pki import write_identity
 from steersman.server.grpc_server import GrpcServer
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
 from tests.apiserver.objects import pod, service

@@ -9,7 +9,7 @@ import pytest
 from steersman.certificates.v1 import PodCertificateRequest
 from steersman.client import Api
 from steersman.controller.manager import Manager
-from steersman.pki import key_pem
+from steersman.server.pki import key_pem
 
 from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.certificates.controller import CertificateSigner

@@ -9,10 +9,10 @@ from datetime import UTC, datetime
 import pytest
 from steersman.client import Api
 from steersman.controller.manager import Manager
-from steersman.node_channels import node_channels
-from steersman.pki import write_identity
+from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
+from component_base.node_channels import node_channels
 from controllers.bootstrap import NAME, ControllerSettings, control
 from controllers.node.controller import NodeSettings as NodeSettings
 from controllers.node.ipam import PodNetwork

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.client import Api
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.snapshot.v1 import VolumeSnapshot, VolumeSnapshotClass
 
 from tests.controllers.persistent_volume.objects import DRIVER

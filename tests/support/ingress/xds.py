@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
-from steersman import auth_reviews, xds
+from steersman import auth_reviews
+from steersman._client import xds
 from steersman.core.v1 import Service, ServiceAccount
 from steersman.discovery.v1 import EndpointSlice
 from steersman.server.tls import TLSFiles

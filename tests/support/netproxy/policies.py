@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import yaml
 from steersman.core.v1 import Pod
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.networking.v1 import NetworkPolicy
 
 

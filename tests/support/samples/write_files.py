@@ -101,11 +101,14 @@ def client_configuration(out, _scratch):
 
 
 def chart_release(out, _scratch):
-    from steer.packages.release import DEPLOYED, Release, to_secret
+    package = "helm" if (CHECKOUT / "cli/steer/helm").exists() else "packages"
+    module = importlib.import_module(f"steer.{package}.release")
 
     manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\n"
-    release = Release("web", "default", 1, DEPLOYED, "web-1.2.0", manifest, "3.4", '{"size": 2}', "Enjoy.", "installed")
-    (out / "secret.binpb").write_bytes(to_secret(release).SerializeToString())
+    release = module.Release(
+        "web", "default", 1, module.DEPLOYED, "web-1.2.0", manifest, "3.4", '{"size": 2}', "Enjoy.", "installed"
+    )
+    (out / "secret.binpb").write_bytes(module.to_secret(release).SerializeToString())
 
 
 # --- labs and machines --------------------------------------------------------------------------------------------

@@ -20,15 +20,15 @@ from typing import Any
 from google.protobuf import descriptor_pool
 
 from steersman.admission.v1.admission_request_pb2 import AdmissionRequest
-from steersman.cel.environment import DYNAMIC, Environment, Values
-from steersman.cel.field_names import FieldNames
-from steersman.cel.functions.authorizer import AccessQuestion
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.pod_pb2 import PodAttachStart, PodExecStart, PodPortForwardStart
 from steersman.expression.v1.values_pb2 import Authorizer, ResourceCheck
 from steersman.kinds import Kind
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.admission.request import ReviewedRequest
+from steersman.rules.cel.environment import DYNAMIC, Environment, Values
+from steersman.rules.cel.field_names import FieldNames
+from steersman.rules.cel.functions.authorizer import AccessQuestion
 
 Decide = Callable[[AccessQuestion], str | None]
 

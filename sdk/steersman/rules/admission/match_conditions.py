@@ -6,11 +6,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from steersman.cel.errors import EvaluationError
+from steersman.rules.cel.errors import EvaluationError
 
 if TYPE_CHECKING:
-    from steersman.cel.environment import Expression, Values
     from steersman.rules.admission.environments import Decide
+    from steersman.rules.cel.environment import Expression, Values
 
 
 @dataclass(frozen=True)

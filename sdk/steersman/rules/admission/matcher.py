@@ -8,7 +8,7 @@ from typing import Any
 from steersman import kinds
 from steersman.kinds import Kind
 from steersman.rules.admission.request import ReviewedRequest
-from steersman.selectors import EVERYTHING, Selector, of_message
+from steersman.rules.selectors import EVERYTHING, Selector, of_message
 
 ALL = "*"
 EXACT = "Exact"

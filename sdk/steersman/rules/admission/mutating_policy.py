@@ -10,16 +10,16 @@ from typing import Any
 from google.protobuf.message import Message
 from typing_extensions import override
 
-from steersman.cel.environment import Expression, Type
-from steersman.cel.field_names import FieldNames
 from steersman.expression.v1.values_pb2 import JsonPatch
-from steersman.manifests import codec
+from steersman.messages import codec
 from steersman.rules.admission import match_conditions
 from steersman.rules.admission.environments import Decide, values
 from steersman.rules.admission.match_conditions import MatchCondition
 from steersman.rules.admission.policy import Policy
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler
+from steersman.rules.cel.environment import Expression, Type
+from steersman.rules.cel.field_names import FieldNames
 from steersman.rules.validation.admission.admission_policy import JSON_PATCH
 
 PATCH = Type.List(Type(JsonPatch.DESCRIPTOR.full_name))

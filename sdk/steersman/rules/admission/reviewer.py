@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from typing import Any, Generic, TypeVar
 
 from steersman import kinds
-from steersman.cel.environment import BOOL, Environment, EvaluationError, Expression, ExpressionError, Type
 from steersman.errors import FieldViolation
 from steersman.rules.admission.environments import VARIABLES, environment, object_type
 from steersman.rules.admission.match_conditions import MatchCondition
 from steersman.rules.admission.matcher import Matcher, exact_kinds, has_wildcards
 from steersman.rules.admission.request import ReviewedRequest
+from steersman.rules.cel.environment import BOOL, Environment, EvaluationError, Expression, ExpressionError, Type
 
 IGNORE = "Ignore"
 # Types are checked for this many of the kinds that a policy names.

@@ -7,13 +7,13 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from steersman.cel.environment import BOOL, NULL, STRING, Budget, Environment, EvaluationError, Expression
 from steersman.rules.admission import match_conditions
 from steersman.rules.admission.environments import Decide, values
 from steersman.rules.admission.match_conditions import ConditionError, MatchCondition
 from steersman.rules.admission.policy import Policy
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler
+from steersman.rules.cel.environment import BOOL, NULL, STRING, Budget, Environment, EvaluationError, Expression
 
 MESSAGE_CHARACTERS_MAX = 5 * 1024
 INVALID = "Invalid"

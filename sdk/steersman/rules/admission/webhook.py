@@ -9,13 +9,13 @@ from typing import Any
 
 from typing_extensions import override
 
-from steersman.cel.environment import EvaluationError
 from steersman.rules.admission import match_conditions
 from steersman.rules.admission.environments import Decide, values
 from steersman.rules.admission.match_conditions import ConditionError, MatchCondition
 from steersman.rules.admission.matcher import Matcher
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler, Reviewer
+from steersman.rules.cel.environment import EvaluationError
 
 # Nodes report here, and system components run here. Without them no webhook could come back.
 SYSTEM_NAMESPACES = frozenset({"kube-system", "kube-node-lease"})

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from steersman.errors import FieldViolation
+from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation import names
 from steersman.rules.validation.names import violation
-from steersman.selectors import SelectorError, of_message
 
 STATUSES = ("True", "False", "Unknown")
 MESSAGE_CHARACTERS_MAX = 32 * 1024

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 
 from steersman.errors import FieldViolation
-from steersman.selectors import LABEL_KEY, LABEL_VALUE
+from steersman.rules.selectors import LABEL_KEY, LABEL_VALUE
 
 _LABEL = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _LABEL_1035 = re.compile(r"[a-z](?:[-a-z0-9]{0,61}[a-z0-9])?")

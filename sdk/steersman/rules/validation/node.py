@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules.ip_families import canonical, family_of
+from steersman.rules.services.ip_families import canonical, family_of
 from steersman.rules.validation import names, quantities
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation

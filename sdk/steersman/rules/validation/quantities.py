@@ -12,7 +12,7 @@ from google.protobuf.wrappers_pb2 import StringValue
 
 from steersman import quantity
 from steersman.errors import FieldViolation
-from steersman.manifests.codec import is_inline, is_map, value_of_map
+from steersman.messages.codec import is_inline, is_map, value_of_map
 
 QUANTITY = StringValue.DESCRIPTOR.full_name
 

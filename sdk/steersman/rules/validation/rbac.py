@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.errors import FieldViolation
+from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation.names import label_1123, show, subdomain, violation
-from steersman.selectors import SelectorError, of_message
 
 GROUP = "rbac.authorization.k8s.io"
 SUBJECT_KINDS = ("User", "Group", "ServiceAccount")

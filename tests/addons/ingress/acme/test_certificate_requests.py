@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from steersman.core.v1 import Secret
 from steersman.networking.v1 import Ingress
-from steersman.pki import Authority
+from steersman.server.pki import Authority
 
 from addons.ingress.acme import issuers
 from addons.ingress.acme.certificate_requests import (

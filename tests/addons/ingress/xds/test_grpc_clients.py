@@ -12,7 +12,7 @@ import pytest
 from envoy.discovery_pb2 import DiscoveryRequest, DiscoveryResponse
 from google.rpc.status_pb2 import Status
 from steersman.custom_resources import discovery
-from steersman.manifests import codec
+from steersman.messages import codec
 
 from addons.ingress.xds import service, subscriptions
 from addons.ingress.xds.cache import LISTENERS

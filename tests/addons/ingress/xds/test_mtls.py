@@ -10,12 +10,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from steersman import xds
+from steersman._client import xds
 from steersman.client import Api
 from steersman.core.v1 import Node, Pod
 from steersman.discovery.v1 import EndpointSlice
-from steersman.pod_identity import ACCOUNTS, MTLS, SIGNER, TRUST_BUNDLE
 
+from component_base.certificates.pod_identity import ACCOUNTS, MTLS, SIGNER, TRUST_BUNDLE
 from nodeagent.pod.config.downward_api import NodeFacts
 from nodeagent.pod.config.volume_files import CertificatePlace, Credential, VolumeSources, files_of
 from nodeagent.volumes import atomic_writer

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules import ip_families
+from steersman.rules.services import ip_families
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation

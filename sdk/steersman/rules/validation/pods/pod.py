@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules.heartbeats import FAILOVER, is_fenced
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.nodes.heartbeats import FAILOVER, is_fenced
+from steersman.rules.pods.static_pods import MIRROR
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import frozen, one_of
 from steersman.rules.validation.names import violation

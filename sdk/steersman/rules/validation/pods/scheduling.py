@@ -7,10 +7,10 @@ from collections import Counter
 from typing import Any
 
 from steersman.errors import FieldViolation
+from steersman.rules.selectors import SelectorError, requirement
 from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
-from steersman.selectors import SelectorError, requirement
 
 _INTEGER = re.compile(r"-?(0|[1-9][0-9]{0,18})")
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules.qos import qos_class
-from steersman.rules.static_pods import MIRROR
+from steersman.rules.pods.qos import qos_class
+from steersman.rules.pods.static_pods import MIRROR
 from steersman.rules.validation.names import violation
 
 RESIZABLE = ("cpu", "memory")

@@ -7,13 +7,13 @@ from itertools import chain
 from typing import Any
 
 from steersman.errors import FieldViolation
-from steersman.rules.templates import is_stored_form
+from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import not_negative, one_of, unchanged
 from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.pods import pod
 from steersman.rules.validation.workloads import cron, indexes
-from steersman.selectors import SelectorError, of_message
+from steersman.rules.workloads.templates import is_stored_form
 
 PARALLELISM_MAX = 100_000
 # Jobs with more completions than MANY have lower limits.

@@ -9,12 +9,12 @@ from typing import Any
 
 from steersman import quantity
 from steersman.errors import FieldViolation
+from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import not_negative, one_of, unchanged
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.pods import pod
 from steersman.rules.validation.storage import claim
-from steersman.selectors import SelectorError, of_message
 
 _PERCENT = re.compile(r"[0-9]{1,9}%")
 

@@ -1,0 +1,1 @@
+"""The dashboard for many users, who log in with tokens. Its pages are in `steer.dashboard`."""

@@ -1,0 +1,1 @@
+"""`steer apply`, `diff`, `replace` and `auth reconcile`: make the cluster match manifests."""

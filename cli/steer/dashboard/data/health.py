@@ -1,0 +1,34 @@
+"""Health of objects, as the pages show it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from steersman.dashboard.v1 import Health
+from steersman.rules.conditions import condition
+
+from steer.describe import owner_tree
+
+_LEVELS = {
+    owner_tree.GOOD: Health.HEALTH_GOOD,
+    owner_tree.PROGRESSING: Health.HEALTH_PROGRESSING,
+    owner_tree.BAD: Health.HEALTH_BAD,
+    owner_tree.NEUTRAL: Health.HEALTH_UNSPECIFIED,
+}
+
+
+def level(found: owner_tree.Health) -> Any:
+    """Return the health of a tree's node."""
+    return _LEVELS[found.level]
+
+
+def of(obj: Any) -> tuple[Any, str]:
+    """Return the health of an object, and its state in words."""
+    found = owner_tree.health_of(obj)
+    return level(found), found.text
+
+
+def is_unschedulable(pod: Any) -> bool:
+    """Return whether no node is suitable for a pod."""
+    found = condition(pod, "PodScheduled")
+    return found is not None and found.status == "False" and found.reason == "Unschedulable"

@@ -1,0 +1,1 @@
+"""`steer describe`, `tree`, `timeline` and `top --since`. The readers call the apiserver; the rest is pure."""

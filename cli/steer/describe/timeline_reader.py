@@ -1,0 +1,144 @@
+"""Reads the history of an object: versions from the apiserver's watch cache, and events."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import aclosing
+from dataclasses import dataclass
+from typing import Any
+
+from steersman import errors, kinds
+from steersman.client import ADDED, BOOKMARK, DELETED, Api
+
+from steer.describe import owner_tree, timeline
+from steer.describe.timeline import TimelineEntry
+
+# A watch from a past revision replays its events at once: end the replay after this much silence, first and later.
+BEGIN_S, PAUSE_S = 2.0, 0.5
+
+
+@dataclass(frozen=True)
+class FoundTimeline:
+    """The history of an object.
+
+    Attributes:
+        entries: its entries, oldest first.
+        unseen: what could not be read.
+    """
+
+    entries: list[TimelineEntry]
+    unseen: list[str]
+
+
+async def read_timeline(api: Api, kind: kinds.Kind, name: str, namespace: str, *, owned: bool = False) -> FoundTimeline:
+    """Return the history of an object, which may have been deleted recently.
+
+    Args:
+        api: the client.
+        kind: kind of the object.
+        name: its name.
+        namespace: its namespace.
+        owned: include the objects that it owns.
+
+    Raises:
+        NotFound: nothing is known about the object.
+    """
+    unseen: list[str] = []
+    entries = await _of_one(api, kind, name, namespace, "", unseen)
+    if owned:
+        for each, obj in await _owned(api, kind, name, namespace):
+            about = f"{each.singular}/{obj.metadata.name}"
+            entries += await _of_one(api, each, obj.metadata.name, namespace, about, unseen)
+    return FoundTimeline(timeline.merge_entries(entries), list(dict.fromkeys(unseen)))
+
+
+async def _of_one(
+    api: Api, kind: kinds.Kind, name: str, namespace: str, about: str, unseen: list[str]
+) -> list[TimelineEntry]:
+    client: Any = api.resource(kind)
+    gone: errors.NotFound | None = None
+    try:
+        obj: Any = await client.get(name, namespace=namespace)
+    except errors.NotFound as error:
+        obj, gone = None, error
+    versions = await _versions(client, name, namespace, obj)
+    if obj is None and not versions:
+        assert gone is not None
+        raise gone
+    last = obj if obj is not None else versions[-1][1]
+    # Ignore an earlier object of the same name.
+    versions = [version for version in versions if version[1].metadata.uid == last.metadata.uid]
+    entries = timeline.version_entries(versions, about)
+    if not versions or versions[0][0] != "ADDED":
+        since = min((entry.when for entry in entries), default=None)
+        entries += [e for e in timeline.object_entries(last, about) if since is None or e.when <= since]
+    selector = f"involvedObject.name={name},involvedObject.kind={kind.kind}"
+    try:
+        events = await api.events.list(namespace=last.metadata.namespace, field_selector=selector)
+    except errors.Forbidden:
+        unseen.append("events: not allowed to list them")
+        events = []
+    uids = ("", last.metadata.uid, last.metadata.name)
+    return entries + timeline.event_entries([e for e in events if e.involved_object.uid in uids], about)
+
+
+async def _versions(client: Any, name: str, namespace: str, obj: Any) -> list[tuple[str, Any]]:
+    """Return the versions in the apiserver's watch cache, oldest first; none if watching is not allowed."""
+    since = "1"
+    for _ in range(2):
+        try:
+            return await _versions_since(client, name, namespace, obj, since)
+        except errors.Expired as error:
+            since = error.facts.get("oldest", "")
+            if not since:
+                break
+            if obj is not None and int(obj.metadata.resource_version) <= int(since):
+                break
+        except errors.Forbidden:
+            break
+    return []
+
+
+async def _versions_since(client: Any, name: str, namespace: str, obj: Any, since: str) -> list[tuple[str, Any]]:
+    names = {ADDED: "ADDED", DELETED: "DELETED"}
+    versions: list[tuple[str, Any]] = []
+    watch = client.watch(namespace=namespace if client.kind.namespaced else "", name=name, resource_version=since)
+    async with aclosing(watch) as events:
+        patience_s = BEGIN_S
+        while True:
+            try:
+                async with asyncio.timeout(patience_s):
+                    event = await anext(events)
+            except TimeoutError:
+                break
+            if event.type == BOOKMARK:
+                break
+            versions.append((names.get(event.type, "MODIFIED"), event.object))
+            if obj is not None and event.resource_version == obj.metadata.resource_version:
+                break
+            patience_s = PAUSE_S
+    return versions
+
+
+async def _owned(api: Api, kind: kinds.Kind, name: str, namespace: str) -> Sequence[tuple[Any, Any]]:
+    """Return all objects that an object owns, directly or indirectly."""
+    try:
+        obj: Any = await api.resource(kind).get(name, namespace=namespace)
+    except errors.NotFound:
+        return []
+    usual = ("Pod", "ReplicaSet", "Job", "EndpointSlice", "PersistentVolumeClaim", "ControllerRevision")
+    objects: list[Any] = []
+    for each in kinds.every():
+        if each.kind in usual:
+            objects += await api.resource(each).list(namespace=obj.metadata.namespace)
+    found: list[tuple[Any, Any]] = []
+
+    def walk(branch: owner_tree.TreeNode) -> None:
+        for child in branch.owned:
+            if not child.note:
+                found.append((child.kind, child.obj))
+                walk(child)
+
+    walk(owner_tree.build_tree(obj, objects))
+    return found

@@ -1,0 +1,1 @@
+"""`steer cordon` and `drain`."""

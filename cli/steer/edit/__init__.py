@@ -1,0 +1,1 @@
+"""`steer edit`, `patch`, `set`, `label` and `annotate`: change stored objects."""

@@ -1,1 +1,0 @@
-"""Views that combine several objects: descriptions, owner trees, timelines, lint. Pure."""

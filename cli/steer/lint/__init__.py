@@ -1,0 +1,1 @@
+"""`steer lint`: validation of manifests without a server."""

@@ -1,0 +1,1 @@
+"""`steer wait`, `rollout status`, and the waiting of `delete`."""

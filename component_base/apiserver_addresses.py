@@ -1,0 +1,69 @@
+"""Keeps the apiservers that a client knows current, so that it survives the loss of the ones it was started with."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from steersman import config
+from steersman._base import transport
+from steersman._base.log import get_logger
+from steersman.client import Api
+from steersman.config import Context
+from steersman.discovery.v1 import EndpointSlice
+
+log = get_logger(__name__)
+
+NAMESPACE, NAME = "default", "kubernetes"
+# More than a cluster has: users with rights in the namespace can write the EndpointSlice.
+SERVERS_MAX = 16
+
+
+class ApiserverAddresses:
+    """Adds control planes that have joined later to a client, and to its configuration file.
+
+    An apiserver that has failed leaves the Service, and comes back, so its address is removed only if there are more
+    than `SERVERS_MAX`.
+    """
+
+    def __init__(self, api: Api, context: Context, path: Path | None) -> None:
+        """Follow the Service `kubernetes`; `note` has to be called with changes of EndpointSlices.
+
+        Args:
+            api: the client.
+            context: its configuration.
+            path: file of the configuration; None: it is not written.
+        """
+        self._api = api
+        self._context = context
+        self._path = path
+
+    def note(self, _old: EndpointSlice | None, new: EndpointSlice | None) -> None:
+        """Handle a changed EndpointSlice."""
+        if new is None or (new.metadata.namespace, new.metadata.name) != (NAMESPACE, NAME) or not new.ports:
+            return
+        known = self._context.server.split(",")
+        if any(address.startswith("unix:") for address in known):
+            return
+        found = [_join(address, new.ports[0].port) for endpoint in new.endpoints for address in endpoint.addresses]
+        added = [address for address in found if address not in known][: SERVERS_MAX - 1]
+        if not added:
+            return
+        surplus = max(0, len(known) + len(added) - SERVERS_MAX)
+        # The first one is not from the Service.
+        removed = [address for address in known[1:] if address not in found][:surplus]
+        kept = [address for address in known if address not in removed]
+        added = added[: max(0, SERVERS_MAX - len(kept))]
+        transport.add_servers(self._api.channel, added, removed)
+        self._context = replace(self._context, server=",".join((*kept, *added)))
+        log.info("new apiservers", addresses=added)
+        if self._path is not None:
+            try:
+                # It syncs on the event loop, once for each new apiserver.
+                config.save(self._path, self._context)
+            except (OSError, config.ConfigError) as error:
+                log.warning("cannot note new apiservers", file=str(self._path), error=str(error))
+
+
+def _join(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

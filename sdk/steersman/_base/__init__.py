@@ -1,0 +1,1 @@
+"""The lowest layer of the SDK: stored files, logging, retries and timeouts."""

@@ -1,0 +1,1 @@
+"""The protobuf descriptors of a CustomResourceDefinition, which are made from its schema."""

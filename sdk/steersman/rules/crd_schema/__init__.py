@@ -1,0 +1,1 @@
+"""The OpenAPI schema of a CustomResourceDefinition, and the pruning, defaults and validation that follow from it."""
