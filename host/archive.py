@@ -13,6 +13,7 @@ from pathlib import Path
 
 from steersman._base import atomic_file, formats
 
+from host.errors import ClusterError
 from host.membership.store_command import STEER_STORE, store_command
 from host.subprocesses import run
 
@@ -21,7 +22,7 @@ SNAPSHOT_TIMEOUT_S = 600.0
 VERSION_PREFIX = "steersman backup "
 
 
-class BackupError(Exception):
+class BackupError(ClusterError):
     """A backup cannot be made or read; the message names the file."""
 
 

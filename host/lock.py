@@ -8,13 +8,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from host.errors import ClusterError
 from host.requirements import check_root
 
 # Only root may write in /run. In /run/lock any user could hold the lock.
 FILE = Path("/run/steersman.lock")
 
 
-class Locked(Exception):
+class Locked(ClusterError):
     """Another command changes this computer; the message names it."""
 
 

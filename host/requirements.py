@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from host.doctor import kernel
+from host.errors import ClusterError
 from host.runtime.containerd import CNI_PLUGINS, cni_directory
 from host.subprocesses import CommandFailed, run
 
@@ -54,11 +55,13 @@ MODE_TRIALS: dict[str, tuple[Trial, ...]] = {
 _INOTIFY = {"max_user_instances": 128, "max_user_watches": 8192}
 
 
-class RequirementsMissing(Exception):
+class RequirementsMissing(ClusterError):
     """The computer lacks something; `missing` says what, one line each."""
 
+    heading = "missing requirements:\n"
+
     def __init__(self, missing: list[str]) -> None:
-        super().__init__("\n".join(missing))
+        super().__init__("\n".join(f"  {what}" for what in missing))
         self.missing = missing
 
 

@@ -11,6 +11,7 @@ from steersman.client import connect
 
 from host import settings, startup
 from host.addons import cluster as addons
+from host.errors import ClusterError
 from host.membership.store_members import StoreMembers
 from host.progress import Progress
 from host.settings import PKI, MachineSettings
@@ -19,7 +20,7 @@ from host.settings import PKI, MachineSettings
 ORDER = ("store", "apiserver", "scheduler", "controllers", "dns", "volumes", "netproxy", "nodeagent", "containerd")
 
 
-class RestartRefused(Exception):
+class RestartRefused(ClusterError):
     """The versions do not work together; the message says what to do first."""
 
 

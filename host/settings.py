@@ -24,6 +24,7 @@ from steersman.config import Context
 from steersman.server.logs import LEVELS
 from steersman.server.pki import write_private
 
+from host.errors import ClusterError
 from host.machine import Machine
 from host.services import command_lines
 from host.services.command_lines import APISERVER_PORT, NODE_GRACE_S, PATIENT_NODE_GRACE_S, ControlPlane, Networks, Node
@@ -45,7 +46,7 @@ RUN_MODES = ("services", "static-pods", "self-hosted")
 _CLUSTER_NAME = re.compile(r"[A-Za-z0-9](?:[-A-Za-z0-9._]{0,51}[A-Za-z0-9])?")
 
 
-class SettingsError(Exception):
+class SettingsError(ClusterError):
     """The settings cannot be read; the message names the file."""
 
 

@@ -14,6 +14,7 @@ from steersman.core.v1 import Node
 
 from host import certificates, settings
 from host.deadline import Deadline, wait_for
+from host.errors import ClusterError
 from host.progress import Progress
 from host.runtime import containerd, registries
 from host.runtime.registries import Registries
@@ -30,7 +31,7 @@ _NODE_CLIENTS = ("nodeagent", "netproxy", "dns")
 _CONTROL_CLIENTS = ("scheduler", "controllers", "cloud-controllers", "ingress", "kube-api")
 
 
-class StartFailed(Exception):
+class StartFailed(ClusterError):
     """A service did not start; the message names it, with its last words."""
 
 

@@ -8,11 +8,12 @@ from contextlib import suppress
 from pathlib import Path
 
 from host.deadline import SAMPLE_S, Deadline
+from host.errors import ClusterError
 
 IDLE_MAX_S = 60.0
 
 
-class CommandFailed(Exception):
+class CommandFailed(ClusterError):
     """A program failed.
 
     Attributes:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from host.errors import ClusterError
 from lab import network
 from lab.layout import Lab
 
@@ -11,7 +12,7 @@ from lab.layout import Lab
 _MARK = "admin.crt"
 
 
-class LabTooOld(Exception):
+class LabTooOld(ClusterError):
     """The lab cannot be upgraded while it runs."""
 
     def __init__(self, lab: Lab) -> None:

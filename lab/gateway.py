@@ -19,6 +19,7 @@ from steersman import config
 from steersman.config import Context
 from steersman.server import logs
 
+from host.errors import ClusterError
 from host.services.command_lines import APISERVER_PORT, python
 from host.services.program import Program
 from lab import certificates
@@ -34,7 +35,7 @@ CHUNK_BYTES = 256 * 1024
 CONNECTIONS_MAX = 1000
 
 
-class ListenAddressError(ValueError):
+class ListenAddressError(ClusterError, ValueError):
     """`--listen` has an invalid value."""
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Network, IPv6Address, IPv6Network
 from pathlib import Path
 
+from host.errors import ClusterError
 from host.machine import Machine
 from host.services.command_lines import APISERVER_PORT
 
@@ -32,7 +33,7 @@ SERVICE_CIDR, SERVICE_CIDR_IPV6 = "10.96.0.0/16", "fd00:96::/112"
 SOCKET_PATH_MAX = 107
 
 
-class LayoutError(ValueError):
+class LayoutError(ClusterError, ValueError):
     """The name or size of the lab is invalid."""
 
 

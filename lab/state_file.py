@@ -12,6 +12,7 @@ from pathlib import Path
 
 from steersman._base import atomic_file, formats
 
+from host.errors import ClusterError
 from lab import network
 from lab.layout import ROOT, Lab
 
@@ -64,7 +65,7 @@ class LabSettings:
         return f"{ipv4},{ipv6}" if self.dual_stack else str(ipv4)
 
 
-class LabBusy(Exception):
+class LabBusy(ClusterError):
     """Another command is starting or stopping this lab."""
 
     def __init__(self, lab: Lab) -> None:

@@ -21,6 +21,7 @@ from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import Node
 
 from host.deadline import Deadline, wait_for
+from host.errors import ClusterError
 from host.machine import Machine
 from host.progress import Progress
 from host.runtime import containerd
@@ -38,7 +39,7 @@ END_GRACE_S = 5.0
 POLL_S = 0.02
 
 
-class LabFailed(Exception):
+class LabFailed(ClusterError):
     """The lab did not start; the message names the missing condition and the log."""
 
 

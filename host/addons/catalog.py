@@ -11,6 +11,7 @@ from steersman._client import xds
 
 from host import requirements
 from host.addons import dashboard, kube_api
+from host.errors import ClusterError
 from host.services.command_lines import APISERVER_PORT, ControlPlane, python, tls
 from host.services.program import Program
 
@@ -157,7 +158,7 @@ ADDONS = {
 }
 
 
-class AddonError(Exception):
+class AddonError(ClusterError):
     """An addon does not exist, or did not start; the message says which, and what to do."""
 
 

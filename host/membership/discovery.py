@@ -19,6 +19,7 @@ from steersman import client, errors
 from steersman.client import Api
 from steersman.config import Context
 
+from host.errors import ClusterError
 from host.membership.join_token import JoinToken
 
 SERVER_NAME = "apiserver"
@@ -26,8 +27,10 @@ SERVER_NAME = "apiserver"
 CONNECT_S, HANDSHAKE_S = 10.0, 60.0
 
 
-class WrongCluster(Exception):
+class WrongCluster(ClusterError):
     """No apiserver of the token's cluster answers at the address; the message says what does."""
+
+    heading = "the cluster of this token does not answer:\n"
 
 
 def _presented_certificate(address: str) -> x509.Certificate:

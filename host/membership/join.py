@@ -23,9 +23,10 @@ from steersman.core.v1 import Node
 from steersman.server.pki import alternative_names, new_key, signing_request, write_private
 
 from component_base.certificates.certificate_manager import API_CLIENT, KUBELET_CLIENT, KUBELET_SERVING
-from component_base.certificates.certificate_requests import request_identity
+from component_base.certificates.certificate_requests import RequestRefusedError, request_identity
 from host import self_hosting, settings, startup
 from host.addons import cluster as addons
+from host.errors import ClusterError
 from host.init import SETTINGS_KEY, SETTINGS_MAP
 from host.membership import discovery, shared_keys, shared_registries
 from host.membership.join_token import JoinToken, point
@@ -44,7 +45,7 @@ ATTEMPTS_MAX = 4
 CLOCK_SKEW_S = 30.0
 
 
-class JoinRefused(Exception):
+class JoinRefused(ClusterError):
     """This machine cannot join; the message says why and what to do. Nothing has been changed."""
 
 
@@ -263,9 +264,11 @@ async def _request_identities(chosen: MachineSettings, token: JoinToken) -> None
 
 @asynccontextmanager
 async def _signing(limit_s: float = SIGNING_S) -> AsyncIterator[None]:
-    """Say what to do when the cluster does not sign a request in time."""
+    """Say what to do when the cluster refuses a request, or does not sign it in time."""
     try:
         yield
+    except RequestRefusedError as error:
+        raise StartFailed(f"the cluster refused a certificate: {error}") from error
     except TimeoutError as error:
         raise StartFailed(
             f"the cluster did not sign a certificate of this machine within {limit_s:g} s; on a control plane, "

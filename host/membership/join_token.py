@@ -19,12 +19,16 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from host.errors import ClusterError
+
 _BOOTSTRAP = re.compile(r"([a-z0-9]{6})\.([a-z0-9]{16})")
 POINT_BYTES, ENCRYPTION_BYTES = 33, 32
 
 
-class InvalidJoinToken(ValueError):
+class InvalidJoinToken(ClusterError, ValueError):
     """The text is not a join token; the message says why."""
+
+    heading = "this is not a join token: "
 
 
 @dataclass(frozen=True)

@@ -16,12 +16,14 @@ from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Secret
 
+from host.errors import ClusterError
+
 NAMESPACE, NAME = "kube-system", "control-plane-keys"
 FILES = ("ca.crt", "ca.key", "store-ca.crt", "store-ca.key", "sa.key", "encryption.yaml")
 NONCE_BYTES = 12
 
 
-class KeysUnavailable(Exception):
+class KeysUnavailable(ClusterError):
     """The cluster has no keys for this token; the message says why."""
 
 

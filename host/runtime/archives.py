@@ -8,11 +8,13 @@ import tarfile
 from datetime import date
 from pathlib import Path
 
+from host.errors import ClusterError
+
 DOCUMENT_BYTES_MAX = 20 * 1024 * 1024
 _INDEX, _LAYOUT, _DOCKER_MANIFEST = "index.json", "oci-layout", "manifest.json"
 
 
-class ArchiveError(Exception):
+class ArchiveError(ClusterError):
     """A file is not an archive of images."""
 
 

@@ -19,6 +19,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from host.errors import ClusterError
+
 BUSYBOX = "steersman.local/busybox:1"
 PAUSE = "steersman.local/pause:1"
 
@@ -33,7 +35,7 @@ _EPOCH = "1970-01-01T00:00:00Z"
 STATIC_BUSYBOX = Path("/usr/local/lib/steersman/busybox")
 
 
-class ImageSourceError(Exception):
+class ImageSourceError(ClusterError):
     """A program for an image is missing or unusable.
 
     Attributes:

@@ -25,6 +25,8 @@ from urllib.parse import urlsplit
 
 from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load, read_file
 
+from host.errors import ClusterError
+
 # In `mirrors`: every registry without an entry of its own.
 ALL = "*"
 DOCKER_HUB, DOCKER_HUB_HOST = "docker.io", "registry-1.docker.io"
@@ -35,7 +37,7 @@ _PATH = re.compile(r"[-A-Za-z0-9._~/]*")
 _T = TypeVar("_T")
 
 
-class RegistriesError(ValueError):
+class RegistriesError(ClusterError, ValueError):
     """A configuration of registries is invalid. The message names the file, the key and the remedy."""
 
 

@@ -15,6 +15,7 @@ from typing import Any
 from typing_extensions import override
 
 from host.deadline import Deadline
+from host.errors import ClusterError
 from host.machine import Machine
 from host.services import oom_score
 from host.services.manager import ServiceManager
@@ -85,7 +86,7 @@ def _build_variable(build: str) -> str:
     return f'{BUILD_VARIABLE}="{build}"'
 
 
-class SupervisorAway(Exception):
+class SupervisorAway(ClusterError):
     """A machine's supervisor does not answer; the machine is not running."""
 
     def __init__(self, machine: Machine) -> None:

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import config_path, existing, explained
+from host.commands.admin import config_path
+from host.commands.errors import explained
+from lab.commands.cluster import existing
 from lab.commands.target import Form, is_local, is_virtual, target_option
 
 if TYPE_CHECKING:

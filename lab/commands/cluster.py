@@ -13,8 +13,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-from steer.errors import CommandError, report_errors
+from steer.errors import CommandError
 
+from host.commands.admin import config_path
+from host.commands.errors import explained
 from lab.commands.target import NAME, Form, is_local, target_option
 
 if TYPE_CHECKING:
@@ -25,59 +27,6 @@ if TYPE_CHECKING:
     from lab.state_file import LabSettings
 
 NODES = 3
-
-
-@contextmanager
-def explained() -> Iterator[None]:
-    """Convert errors of a lab to a message and an exit code."""
-    from host.addons.catalog import AddonError
-    from host.lock import Locked
-    from host.requirements import RequirementsMissing
-    from host.runtime.images import ImageSourceError
-    from host.runtime.registries import RegistriesError
-    from host.settings import SettingsError
-    from host.subprocesses import CommandFailed
-    from lab.drivers.document import DocumentError
-    from lab.drivers.driver import DriverError
-    from lab.first_release import LabTooOld
-    from lab.gateway import ListenAddressError
-    from lab.layout import LayoutError
-    from lab.remote.cluster import RemoteFailed
-    from lab.state_file import LabBusy
-    from lab.up import LabFailed
-
-    failures = (
-        AddonError,
-        CommandFailed,
-        DocumentError,
-        DriverError,
-        ImageSourceError,
-        LabBusy,
-        LabFailed,
-        LabTooOld,
-        LayoutError,
-        ListenAddressError,
-        Locked,
-        RegistriesError,
-        RemoteFailed,
-        SettingsError,
-    )
-    with report_errors():
-        try:
-            yield
-        except RequirementsMissing as error:
-            lines = "\n".join(f"  {what}" for what in error.missing)
-            raise CommandError(f"missing requirements:\n{lines}") from error
-        except failures as error:
-            raise CommandError(str(error)) from error
-
-
-def config_path(ctx: click.Context) -> Path:
-    """Return the person's configuration file."""
-    from steersman import config
-
-    given = (ctx.find_root().obj or {}).get("config")
-    return Path(given) if given else config.default_path()
 
 
 name_option = click.option("--name", default=NAME, show_default=True, metavar="NAME", help="Name of the cluster.")

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import click
 from steer.interrupts import INTERRUPTED
 
-from lab.commands.cluster import explained
+from host.commands.errors import explained
 
 if TYPE_CHECKING:
     from steersman.config import Context

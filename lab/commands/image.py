@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import existing, explained
+from host.commands.errors import explained
+from lab.commands.cluster import existing
 from lab.commands.target import target_option
 
 if TYPE_CHECKING:

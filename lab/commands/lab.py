@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING
 import click
 from steer.errors import CommandError
 
-from lab.commands.cluster import config_path, explained, warning_of_lost_pods
+from host.commands.admin import config_path
+from host.commands.errors import explained
+from lab.commands.cluster import warning_of_lost_pods
 
 if TYPE_CHECKING:
     from lab.drivers.description import Description

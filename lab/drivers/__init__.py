@@ -7,7 +7,6 @@ uml.py           virtual machines with the programs of this computer
 virtual.py       what qemu and uml have in common
 ssh.py           machines that ssh reaches
 local.py         what netns and virtual machines have in common
-remote.py        what virtual machines and ssh have in common
 description.py   the file of a lab
 document.py      YAML with clear errors, and changes that keep its comments
 """

@@ -12,11 +12,13 @@ from steersman._base import atomic_file
 from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, read_file
 from steersman._yaml.text import load as load_text
 
+from host.errors import ClusterError
+
 # Flags of `steer up` that are off, by the names of the others.
 _OFF = {"offline": "--online", "cloud": "--no-cloud"}
 
 
-class DocumentError(ValueError):
+class DocumentError(ClusterError, ValueError):
     """A file is invalid; the message names the file, the key and the remedy."""
 
 

@@ -6,8 +6,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from host.errors import ClusterError
 
-class DriverError(Exception):
+
+class DriverError(ClusterError):
     """A lab refuses a command. Nothing was changed; the message has the reason and the next step."""
 
 

@@ -13,10 +13,10 @@ from host.progress import Progress
 from host.subprocesses import run
 from lab.drivers import document
 from lab.drivers.driver import DriverError
-from lab.drivers.remote import RemoteDriver
 from lab.remote import cluster as clusters
 from lab.remote import firewall, inventory
 from lab.remote.cluster import RemoteCluster, RemoteFailed
+from lab.remote.driver import RemoteDriver
 from lab.remote.inventory import Inventory, RemoteMachine
 
 SWITCHED_WITHIN_S = 180.0

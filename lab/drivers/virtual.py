@@ -34,12 +34,12 @@ from lab.drivers import description, document
 from lab.drivers.description import Description
 from lab.drivers.driver import DriverError
 from lab.drivers.local import LocalDriver, at_once
-from lab.drivers.remote import RemoteDriver
 from lab.layout import BALANCER_NETWORK, Lab
 from lab.machines import cgroups
 from lab.preflight import TUN
 from lab.remote import cluster as clusters
 from lab.remote.cluster import RemoteCluster, RemoteFailed
+from lab.remote.driver import RemoteDriver
 from lab.remote.inventory import Inventory, RemoteMachine
 from lab.up import LabFailed, every_node_ready
 from lab.virtual import fabric, process

@@ -13,6 +13,7 @@ from typing import TypeVar
 import steersman
 from steersman.config import Context
 
+from host.errors import ClusterError
 from host.progress import Progress
 from host.services.command_lines import APISERVER_PORT
 from host.settings import FILE, PKI, MachineSettings, SettingsError, parse
@@ -25,7 +26,7 @@ AT_ONCE = 8
 T = TypeVar("T")
 
 
-class RemoteFailed(Exception):
+class RemoteFailed(ClusterError):
     """A machine cannot be used; the message names it and says why."""
 
 
