@@ -5,7 +5,7 @@ FILES=/etc/steersman/kube-api
 
 while sleep 1; do
     [ -e $FILES.enabled ] || continue
-    python -m addons.kube_api --config=$FILES.config --apiserver=127.0.0.1:6443 \
+    python -m addons.kube_api --config=$FILES.config --apiserver="$(hostname):6443" \
         --tls-cert-file=$FILES.pem --tls-private-key-file=$FILES.pem &
     while [ -e $FILES.enabled ] && kill -0 $! 2>/dev/null; do sleep 1; done
     kill $! 2>/dev/null

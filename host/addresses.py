@@ -35,6 +35,22 @@ def main_address() -> str:
     return str(found[0]) if (devices and found) or len(found) == 1 else ""
 
 
+def ipv6_beside(address: str) -> list[str]:
+    """Return the lasting IPv6 addresses of the device that has an IPv4 address, without link-local ones."""
+    try:
+        shown = json.loads(run("ip", "-json", "address", "show") or "[]")
+    except (CommandFailed, ValueError):
+        return []
+    return [
+        each["local"]
+        for device in shown
+        if any(each.get("local") == address for each in device.get("addr_info", ()))
+        for each in device["addr_info"]
+        if (each.get("family"), each.get("scope")) == ("inet6", "global")
+        and not (each.get("temporary") or each.get("deprecated") or each.get("dadfailed"))
+    ]
+
+
 def is_own(address: str) -> bool:
     """Return whether a device of this computer has an IPv4 address; True if that cannot be told."""
     try:

@@ -1,92 +1,23 @@
-"""Certificates of a cluster: CAs, and an identity and client configuration for each component.
-
-The cluster's CA (`ca`) signs the certificates of the apiserver's clients, and of the servers that it calls. The store
-trusts a separate CA (`store-ca`), which signs only the store and the apiservers, because writes to the store bypass all
-rules of the API.
-"""
+"""Writes the CAs, identities and client configurations of `host.plan.identities`."""
 
 from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
-from ipaddress import ip_network
 from pathlib import Path
 
 from cryptography import x509
 from steersman import config
 from steersman._base import atomic_file
-from steersman._client import xds
 from steersman._yaml.text import dump
 from steersman.config import Context
 from steersman.server.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
 
-ADMIN = "kubernetes-admin"
-MASTERS = "system:masters"
-CLUSTER_AUTHORITY, STORE_AUTHORITY = "ca", "store-ca"
-# Common name of the clients that the store accepts.
-STORE_CLIENT = "kube-apiserver"
-
-
-@dataclass(frozen=True)
-class IdentityFile:
-    """An identity and its file.
-
-    Attributes:
-        name: name of the file without its suffix.
-        user: common name.
-        groups: organizations.
-        hosts: host names and addresses of the server.
-        authority: name of the CA that signs it.
-    """
-
-    name: str
-    user: str
-    groups: Sequence[str] = ()
-    hosts: Sequence[str] = ()
-    authority: str = CLUSTER_AUTHORITY
-
-
-def control_identities(hosts: Sequence[str], service_networks: str) -> list[IdentityFile]:
-    """Return the identities of control planes, and of the cluster's administrator.
-
-    Args:
-        hosts: names and addresses of the machines.
-        service_networks: networks of Services, separated by commas. The first address of each is the apiservers'.
-    """
-    local = [*hosts, "localhost", "127.0.0.1"]
-    services = [str(ip_network(each)[1]) for each in service_networks.split(",")]
-    apiserver_hosts = ["apiserver", "kubernetes", "kubernetes.default", "kubernetes.default.svc", *local, *services]
-    return [
-        IdentityFile("store", "store", hosts=["store", *local], authority=STORE_AUTHORITY),
-        IdentityFile("apiserver-store-client", STORE_CLIENT, hosts=[STORE_CLIENT], authority=STORE_AUTHORITY),
-        IdentityFile("apiserver", "kube-apiserver", [MASTERS], apiserver_hosts),
-        IdentityFile("scheduler", "system:kube-scheduler", hosts=["scheduler", *local]),
-        IdentityFile("controllers", "system:kube-controller-manager", hosts=["controllers", *local]),
-        IdentityFile("cloud-controllers", "system:cloud-controller-manager", hosts=["cloud-controllers", *local]),
-        # Servers only: the names have no permissions.
-        IdentityFile("cloud-provider", "lab:cloud-provider", hosts=["cloud-provider"]),
-        IdentityFile("image-cache", "lab:image-cache", hosts=["image-cache", *local]),
-        IdentityFile("metrics", "system:metrics", ["system:monitoring"]),
-        IdentityFile("ingress", "system:ingress", hosts=["ingress", xds.HOST, *local]),
-        IdentityFile(
-            "kube-api", "system:kube-api", hosts=[*apiserver_hosts[1:], "kubernetes.default.svc.cluster.local"]
-        ),
-        IdentityFile("admin", ADMIN, [MASTERS]),
-    ]
-
-
-def node_identities(name: str, hosts: Sequence[str]) -> list[IdentityFile]:
-    """Return the identities of a node's services: one per client, and a common one for their servers."""
-    user, groups = f"system:node:{name}", ["system:nodes"]
-    return [
-        IdentityFile("nodeagent", user, groups),
-        IdentityFile("serving", user, groups, [name, *hosts]),
-        IdentityFile("netproxy", "system:kube-proxy", ["system:node-proxier"]),
-        IdentityFile("dns", "system:kube-dns"),
-    ]
+from component_base.certificates import renewal
+from host.plan.identities import CLUSTER_AUTHORITY, STORE_AUTHORITY, IdentityFile
 
 
 def shared_keys(folder: Path, cluster: str, now: datetime) -> dict[str, Authority]:
@@ -158,23 +89,43 @@ def _encryption(key: bytes) -> str:
     return dump([document])
 
 
-def configure(folder: Path, name: str, cluster: str, servers: str, authority: Path) -> None:
-    """Write the client configuration of an identity.
+def client_context(directory: Path, identity: str, cluster: str, servers: str, scheduler: str = "") -> Context:
+    """Return the client configuration of an identity beside the CA. It has the paths of files, which are renewed."""
+    file = directory / f"{identity}.pem"
+    return Context(cluster, servers, "apiserver", directory / "ca.crt", file, file, scheduler=scheduler)
+
+
+def configure(directory: Path, identities: Sequence[IdentityFile], cluster: str, servers: str, authority: Path) -> None:
+    """Write the client configurations of the identities that have one.
 
     Args:
-        folder: folder of the identity.
-        name: its name.
+        directory: directory of the identities.
+        identities: the identities.
         cluster: name of the cluster.
         servers: addresses of the apiservers.
         authority: certificate of the cluster's CA.
     """
-    identity = folder / f"{name}.pem"
-    context = Context(
-        name=cluster,
-        server=servers,
-        server_name="apiserver",
-        authority=authority,
-        certificate=identity,
-        key=identity,
-    )
-    config.save(folder / f"{name}.config", context)
+    for each in identities:
+        if each.has_config:
+            context = replace(client_context(directory, each.name, cluster, servers), authority=authority)
+            config.save(directory / f"{each.name}.config", context)
+
+
+def ensure_all(directories: Mapping[Path, Sequence[IdentityFile]], cluster: str, servers: str, now: datetime) -> None:
+    """Create the missing keys and identities of a cluster whose files are all here, and write its configurations.
+
+    Args:
+        directories: the identities of each directory. The first has the CAs.
+        cluster: name of the cluster.
+        servers: addresses of the apiservers.
+        now: the current time.
+    """
+    top = next(iter(directories))
+    for directory in directories:
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        # Services cannot use expired certificates to renew them.
+        renewal.renew_due(directory, now, top)
+    authorities = shared_keys(top, f"steersman-{cluster}", now)
+    for directory, identities in directories.items():
+        issue(directory, identities, authorities, now)
+        configure(directory, identities, cluster, servers, top / "ca.crt")

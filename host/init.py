@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
 
-from steersman.client import Api, connect
-from steersman.core.v1 import ConfigMap
+from steersman.client import connect
 
 from host import self_hosting, settings, startup
-from host.membership import shared_registries
+from host.membership import shared_registries, shared_settings
 from host.progress import Progress
 from host.settings import REGISTRIES, MachineSettings
-
-SETTINGS_MAP, SETTINGS_KEY = "cluster-settings", "settings.json"
-MANAGER = "steer-init"
 
 
 def init(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, now: datetime) -> list[str]:
@@ -32,24 +29,26 @@ def init(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, no
     with progress.step("certificates"):
         startup.issue_certificates(chosen, now)
     changed = startup.start(chosen, progress, runner)
-    runner.run(_prepare_for_others(chosen))
+    runner.run(_publish(chosen))
     startup.wait_for_node(chosen, progress, runner)
     self_hosting.pivot(chosen, progress, runner)
     settings.write(replace(chosen, is_complete=True))
     return changed
 
 
-async def _prepare_for_others(chosen: MachineSettings) -> None:
-    """Write what machines read when they join."""
+async def _publish(chosen: MachineSettings) -> None:
+    """Publish the join settings and RBAC rules."""
     async with connect(chosen.client("admin")) as api:
         await shared_registries.grant_access(api)
-        await _publish(api, chosen)
+        # Later, another control plane may have changed them.
+        if not chosen.is_complete:
+            await shared_settings.publish(api, chosen.cluster)
         if REGISTRIES.exists():
             await shared_registries.publish(api, REGISTRIES.read_text())
 
 
-async def _publish(api: Api, chosen: MachineSettings) -> None:
-    published = ConfigMap()
-    published.metadata.name, published.metadata.namespace = SETTINGS_MAP, "kube-system"
-    published.data[SETTINGS_KEY] = chosen.cluster.to_json()
-    await api.configmaps.apply(published, field_manager=MANAGER, force=True)
+async def change_settings(chosen: MachineSettings, values: Mapping[str, object]) -> None:
+    """Change settings of the cluster, by field. Each machine applies them with `steer restart`. Raises ApiError."""
+    async with connect(chosen.client("admin")) as api:
+        await shared_registries.grant_access(api)
+        await shared_settings.change(api, values)

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from host.doctor import kernel
 from host.errors import ClusterError
+from host.plan.cluster_settings import ClusterSettings
 from host.runtime.containerd import CNI_PLUGINS, cni_directory
 from host.subprocesses import CommandFailed, run
 
@@ -51,6 +52,8 @@ MODE_TRIALS: dict[str, tuple[Trial, ...]] = {
     "nftables": ((["unshare", "--net", "nft", "add table ip trial"], "nftables (--proxy-mode nftables)"),),
 }
 
+_IPV6_TRIAL = (["unshare", "--net", "ip6tables", "--wait", "--table", "nat", "--list"], "IPv6 with NAT (--dual-stack)")
+
 # Below this, programs in pods that watch files fail with "too many open files".
 _INOTIFY = {"max_user_instances": 128, "max_user_watches": 8192}
 
@@ -63,6 +66,17 @@ class RequirementsMissing(ClusterError):
     def __init__(self, missing: list[str]) -> None:
         super().__init__("\n".join(f"  {what}" for what in missing))
         self.missing = missing
+
+
+def programs_for(settings: ClusterSettings, *, is_control_plane: bool) -> dict[str, str]:
+    """Return the programs that a machine needs, with their Debian packages."""
+    store = {"etcd": "etcd-server"} if settings.etcd and is_control_plane else {}
+    return PROGRAMS | MODE_PROGRAMS.get(settings.proxy_mode, {}) | store
+
+
+def trials_for(settings: ClusterSettings) -> tuple[Trial, ...]:
+    """Return the trials of the kernel that a machine has to pass beyond `KERNEL_TRIALS`."""
+    return (*MODE_TRIALS.get(settings.proxy_mode, ()), *([_IPV6_TRIAL] * settings.dual_stack))
 
 
 def check_root(purpose: str) -> None:

@@ -15,8 +15,9 @@ from steersman.config import ConfigError
 
 from host import settings, startup
 from host.membership.store_members import StoreMembers
-from host.services import command_lines, manager
-from host.services.command_lines import DNS_ADDRESS
+from host.plan import command_lines
+from host.plan.command_lines import DNS_ADDRESS
+from host.services import manager
 from host.settings import FILE, HOME, MANIFESTS, PKI, REGISTRIES, RESTORING, SHUTDOWN, SOCKETS, MachineSettings
 from host.subprocesses import CommandFailed, run
 
@@ -82,7 +83,7 @@ def stop(chosen: MachineSettings | None) -> None:
     with suppress(UnsupportedFormat):
         if chosen is not None and any(state.pid for state in services.states()):
             # The node agent would start the containers again.
-            runtime = [program for program in command_lines.node(chosen.node) if program.name == "containerd"]
+            runtime = [program for program in chosen.node_programs if program.name == "containerd"]
             services.apply(runtime, log_level=chosen.cluster.log_level)
             _delete_containers(machine.containerd_socket)
     services.remove()

@@ -12,6 +12,7 @@ from steersman.client import connect
 from host import settings, startup
 from host.addons import cluster as addons
 from host.errors import ClusterError
+from host.membership import shared_settings
 from host.membership.store_members import StoreMembers
 from host.progress import Progress
 from host.settings import PKI, MachineSettings
@@ -41,14 +42,20 @@ async def check_version(chosen: MachineSettings) -> str:
     return running
 
 
+async def _with_changed_settings(chosen: MachineSettings) -> MachineSettings:
+    async with connect(chosen.client("nodeagent")) as api:
+        return replace(chosen, cluster=await shared_settings.with_changes(api, chosen.cluster))
+
+
 def restart(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> None:
-    """Restart every service in the installed version, and wait until each works before the next one.
+    """Restart every service in the installed version and with the cluster's settings, one after the other.
 
     Raises:
         StartFailed: a service did not come back; the others were left as they are.
         CommandFailed: a program failed.
         AddonError: the objects of the addons were not accepted.
     """
+    chosen = runner.run(_with_changed_settings(chosen))
     # Services whose command line has changed are restarted here.
     restarted = startup.start(chosen, progress, runner)
     services = startup.service_manager(chosen)

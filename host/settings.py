@@ -11,23 +11,25 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, fields
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address, IPv6Address
 from pathlib import Path
-from typing import Any
 
 import steersman
 from steersman._base import atomic_file, formats
 from steersman.config import Context
-from steersman.server.logs import LEVELS
 from steersman.server.pki import write_private
 
+from host import certificates
 from host.errors import ClusterError
 from host.machine import Machine
-from host.services import command_lines
-from host.services.command_lines import APISERVER_PORT, NODE_GRACE_S, PATIENT_NODE_GRACE_S, ControlPlane, Networks, Node
+from host.plan import control_plane, node
+from host.plan.cluster_settings import INIT, ClusterSettings
+from host.plan.command_lines import APISERVER_PORT
+from host.plan.control_plane import ControlPlane
+from host.plan.node import Node
+from host.runtime import containerd
 from host.services.program import Program
 
 FOLDER = Path("/etc/steersman")
@@ -40,70 +42,10 @@ SOCKETS = Path("/run/steersman")
 # The service manager creates it when the computer shuts down, and waits until the node agent has ended the pods.
 SHUTDOWN = SOCKETS / "shutdown"
 VERSION_KEY = "format_version"
-PROXY_MODES = ("auto", "iptables", "ipvs", "nftables")
-RUN_MODES = ("services", "static-pods", "self-hosted")
-# The longest name of a CA is this one with "-store-ca", and has at most 64 characters.
-_CLUSTER_NAME = re.compile(r"[A-Za-z0-9](?:[-A-Za-z0-9._]{0,51}[A-Za-z0-9])?")
 
 
 class SettingsError(ClusterError):
     """The settings cannot be read; the message names the file."""
-
-
-@dataclass(frozen=True)
-class ClusterSettings:
-    """Settings that all machines of a cluster share.
-
-    They become part of command lines that root runs, and come from a ConfigMap or a backup, so other values than
-    expected raise ValueError.
-
-    Attributes:
-        name: name of the cluster.
-        pods: network of all pods.
-        services: network of Services.
-        proxy_mode: how nodes forward traffic to Services.
-        load_balancers: network with the addresses of load balancers; empty: there are none.
-        run_mode: whether the control plane runs as services, as static pods, or as pods of the cluster itself.
-        log_level: lowest level that services log.
-        patient: whether leases, elections and heartbeats allow for slow machines.
-    """
-
-    name: str = "steersman"
-    pods: str = "10.244.0.0/16"
-    services: str = "10.96.0.0/16"
-    proxy_mode: str = "auto"
-    load_balancers: str = ""
-    run_mode: str = "services"
-    log_level: str = "info"
-    patient: bool = False
-
-    def __post_init__(self) -> None:
-        check_cluster_name(self.name)
-        for network in (self.pods, self.services, *([self.load_balancers] if self.load_balancers else [])):
-            if str(IPv4Network(network)) != network:
-                raise ValueError(f"{network!r} is not an IPv4 network")
-        for what, value, known in (
-            ("proxy mode", self.proxy_mode, PROXY_MODES),
-            ("run mode", self.run_mode, RUN_MODES),
-            ("log level", self.log_level, LEVELS),
-        ):
-            if value not in known:
-                raise ValueError(f"unknown {what} {value!r}")
-        if not isinstance(self.patient, bool):
-            raise ValueError(f"patient is {self.patient!r}; expected true or false")
-
-    @classmethod
-    def parse(cls, text: str) -> ClusterSettings:
-        """Read the settings from JSON; unknown ones are from another version, and ignored.
-
-        Raises:
-            ValueError: it is damaged, or has invalid values.
-        """
-        return cls(**_known(cls, json.loads(text)))
-
-    def to_json(self) -> str:
-        """Return the settings as JSON."""
-        return json.dumps(asdict(self), indent=2)
 
 
 @dataclass(frozen=True)
@@ -119,6 +61,7 @@ class MachineSettings:
         is_joining: whether the store existed before this machine.
         is_complete: whether init or join has ended.
         version: version of Steersman that its services were started in.
+        address_ipv6: its second address, with dual stack.
     """
 
     name: str
@@ -129,6 +72,7 @@ class MachineSettings:
     is_joining: bool = False
     is_complete: bool = False
     version: str = steersman.__version__
+    address_ipv6: str = ""
 
     @property
     def is_control_plane(self) -> bool:
@@ -150,17 +94,9 @@ class MachineSettings:
     @property
     def control_plane(self) -> ControlPlane:
         """Settings of the services of its control plane."""
+        # Elected, because another control plane may join at any time.
         return ControlPlane(
-            machine=self.machine,
-            pki=PKI,
-            sockets=SOCKETS,
-            networks=Networks(self.cluster.pods, self.cluster.services),
-            members={name: IPv4Address(address) for name, address in self.members.items()},
-            is_joining=self.is_joining,
-            # Another control plane may join at any time.
-            is_elected=True,
-            node_grace_s=PATIENT_NODE_GRACE_S if self.cluster.patient else NODE_GRACE_S,
-            is_patient=self.cluster.patient,
+            self.cluster, self.address, HOME, PKI, SOCKETS, self.members, self.is_joining, is_elected=True
         )
 
     @property
@@ -168,51 +104,29 @@ class MachineSettings:
         """The services of its control plane; none if it has none."""
         if not self.is_control_plane:
             return []
-        balancers = self.cluster.load_balancers
-        more = command_lines.load_balancers(self.control_plane, balancers) if balancers else []
-        return [*command_lines.control_plane(self.control_plane), *more]
+        return [*control_plane.programs(self.control_plane), *control_plane.load_balancers(self.control_plane)]
 
     @property
-    def node(self) -> Node:
-        """Settings of the services of its node."""
-        return Node(
-            machine=self.machine,
-            addresses=self.address,
-            pki=PKI,
-            authority=PKI / "ca.crt",
-            pod_networks=self.cluster.pods,
-            cgroup=f"/steersman/{self.name}",
-            manifests=MANIFESTS,
-            agent_flags=[f"--shutdown-file={SHUTDOWN}"],
-            proxy_mode=self.cluster.proxy_mode,
-            balancer_networks=self.cluster.load_balancers,
-            is_patient=self.cluster.patient,
+    def node_programs(self) -> list[Program]:
+        """The services of its node."""
+        return node.programs(
+            Node(
+                settings=self.cluster,
+                machine=self.machine,
+                runtime=containerd.installed(self.machine),
+                pki=PKI,
+                authority=PKI / "ca.crt",
+                cgroup=f"/steersman/{self.name}",
+                manifests=MANIFESTS,
+                address_ipv6=self.address_ipv6,
+                agent_flags=[f"--shutdown-file={SHUTDOWN}"],
+            )
         )
 
     def client(self, identity: str) -> Context:
         """Return the client configuration of one of its identities."""
-        file = PKI / f"{identity}.pem"
-        return Context(
-            name=self.cluster.name,
-            server=self.servers,
-            server_name="apiserver",
-            authority=PKI / "ca.crt",
-            certificate=file,
-            key=file,
-            scheduler=",".join(f"{each.rpartition(':')[0]}:10259" for each in self.servers.split(",")),
-        )
-
-
-def check_cluster_name(name: object) -> None:
-    """Raise ValueError if a cluster cannot have a name."""
-    if not isinstance(name, str) or not _CLUSTER_NAME.fullmatch(name):
-        raise ValueError(f"{name!r} is not a valid cluster name: up to 53 letters, digits, dots, hyphens, underscores")
-
-
-def _known(kind: type[Any], content: Any) -> dict[str, Any]:
-    if not isinstance(content, dict):
-        raise ValueError("not an object")
-    return {each.name: content[each.name] for each in fields(kind) if each.name in content}
+        schedulers = ",".join(f"{each.rpartition(':')[0]}:10259" for each in self.servers.split(","))
+        return certificates.client_context(PKI, identity, self.cluster.name, self.servers, schedulers)
 
 
 def read(file: Path = FILE) -> MachineSettings | None:
@@ -245,10 +159,11 @@ def parse(text: str, file: Path) -> MachineSettings:
     try:
         content = json.loads(text)
         check_format(content, file)
-        known = _known(MachineSettings, content)
-        cluster = ClusterSettings(**_known(ClusterSettings, known.get("cluster", {})))
+        known = {each.name: content[each.name] for each in fields(MachineSettings) if each.name in content}
+        cluster = ClusterSettings.from_stored(known.get("cluster", {}), INIT)
         made = MachineSettings(**{**known, "cluster": cluster, "apiservers": tuple(known.get("apiservers", ()))})
         IPv4Address(made.address)
+        IPv6Address(made.address_ipv6 or "::")
     except (ValueError, TypeError) as error:
         raise SettingsError(
             f"{file} is damaged ({error}); steer reset removes this machine from its cluster"
@@ -259,5 +174,9 @@ def parse(text: str, file: Path) -> MachineSettings:
 def write(settings: MachineSettings, file: Path = FILE) -> None:
     """Write the settings of this computer."""
     atomic_file.make_directory(file.parent, 0o755)
-    content = {VERSION_KEY: formats.MACHINE_SETTINGS.version, **asdict(settings)}
+    content = {
+        VERSION_KEY: formats.MACHINE_SETTINGS.version,
+        **asdict(settings),
+        "cluster": settings.cluster.to_stored(INIT),
+    }
     write_private(file, json.dumps(content, indent=2).encode())

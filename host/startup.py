@@ -15,10 +15,12 @@ from steersman.core.v1 import Node
 from host import certificates, settings
 from host.deadline import Deadline, wait_for
 from host.errors import ClusterError
+from host.plan import identities
+from host.plan.identities import IdentityFile
 from host.progress import Progress
 from host.runtime import containerd, registries
 from host.runtime.registries import Registries
-from host.services import command_lines, manager, readiness
+from host.services import manager, readiness
 from host.services.manager import ServiceManager
 from host.services.pods import PodServices
 from host.services.workloads import ROLE_LABEL
@@ -27,8 +29,6 @@ from host.subprocesses import CommandFailed, run
 
 # Time in which the machine makes no progress (`host.deadline`).
 START_DEADLINE_S = 90.0
-_NODE_CLIENTS = ("nodeagent", "netproxy", "dns")
-_CONTROL_CLIENTS = ("scheduler", "controllers", "cloud-controllers", "ingress", "kube-api")
 
 
 class StartFailed(ClusterError):
@@ -45,13 +45,15 @@ def service_manager(chosen: MachineSettings) -> ServiceManager:
     return PodServices(chosen.machine, outside, MANIFESTS, writable, is_self_hosted=mode == "self-hosted")
 
 
+def _identities(chosen: MachineSettings) -> list[IdentityFile]:
+    control = identities.of_control_plane(chosen.cluster, [chosen.name, chosen.address])
+    return [*control, *identities.of_node(chosen.name, [chosen.address])]
+
+
 def issue_certificates(chosen: MachineSettings, now: datetime) -> None:
     """Create what is missing of a control plane's certificates. The shared keys are created, unless they exist."""
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
-    authorities = certificates.shared_keys(PKI, chosen.cluster.name, now)
-    hosts = [chosen.name, chosen.address]
-    certificates.issue(PKI, certificates.control_identities(hosts, chosen.cluster.services), authorities, now)
-    certificates.issue(PKI, certificates.node_identities(chosen.name, [chosen.address]), authorities, now)
+    certificates.issue(PKI, _identities(chosen), certificates.shared_keys(PKI, chosen.cluster.name, now), now)
 
 
 def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> list[str]:
@@ -69,9 +71,7 @@ def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -
     has_new_credentials = _write_files(chosen)
     services = service_manager(chosen)
     with progress.step(f"starting the services with {services.name}"):
-        changed = services.apply(
-            [*chosen.control_programs, *command_lines.node(chosen.node)], log_level=chosen.cluster.log_level
-        )
+        changed = services.apply([*chosen.control_programs, *chosen.node_programs], log_level=chosen.cluster.log_level)
         if has_new_credentials and "containerd" not in changed:
             services.restart("containerd")
     with progress.step("importing images"):
@@ -101,12 +101,10 @@ def _write_files(chosen: MachineSettings) -> bool:
     machine = chosen.machine
     for folder in (machine.home, machine.logs, SOCKETS):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    clients = (*_CONTROL_CLIENTS, *_NODE_CLIENTS) if chosen.is_control_plane else _NODE_CLIENTS
-    for name in clients:
-        if (PKI / f"{name}.config").exists():
-            # The services add apiservers that join later.
-            continue
-        certificates.configure(PKI, name, chosen.cluster.name, chosen.servers, PKI / "ca.crt")
+    wanted = _identities(chosen) if chosen.is_control_plane else identities.of_node(chosen.name, [])
+    # Existing configurations stay: the services add apiservers that join later.
+    new = [each for each in wanted if not (PKI / f"{each.name}.config").exists()]
+    certificates.configure(PKI, new, chosen.cluster.name, chosen.servers, PKI / "ca.crt")
     settings.write(chosen)
     return containerd.configure(
         machine,

@@ -6,22 +6,22 @@ from steersman.client import connect
 
 from host.addons import catalog, kube_api, objects
 from host.addons.catalog import AddonSettings
+from host.plan.cluster_settings import ClusterSettings
 from lab.certificates import admin_context
 from lab.layout import Lab
-from lab.state_file import LabSettings
 
 
-def settings_of(lab: Lab, settings: LabSettings) -> AddonSettings:
+def settings_of(lab: Lab, settings: ClusterSettings) -> AddonSettings:
     """Return what the addons of a lab depend on."""
     return AddonSettings(lab.name, settings.addons, has_cloud=settings.cloud)
 
 
-def has_objects(lab: Lab, settings: LabSettings) -> bool:
+def has_objects(lab: Lab, settings: ClusterSettings) -> bool:
     """Return whether an enabled addon has objects in the cluster."""
     return kube_api.NAME in settings.addons or bool(catalog.objects(settings_of(lab, settings)))
 
 
-async def write_objects(lab: Lab, before: LabSettings, now: LabSettings) -> None:
+async def write_objects(lab: Lab, before: ClusterSettings, now: ClusterSettings) -> None:
     """Write the objects of the enabled addons to a running lab, and delete those of the others. Raises AddonError."""
     former, wanted = settings_of(lab, before), settings_of(lab, now)
     async with connect(admin_context(lab)) as api:

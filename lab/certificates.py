@@ -12,54 +12,23 @@ from pathlib import Path
 from steersman import config
 from steersman.config import Context
 
-from component_base.certificates import renewal
-from host.certificates import configure, control_identities, issue, node_identities, shared_keys
-from lab.layout import SERVICE_CIDR, Lab
+from host import certificates
+from host.plan import identities
+from host.plan.cluster_settings import ClusterSettings
+from lab.layout import Lab
 
 
 def ensure(lab: Lab, now: datetime) -> None:
-    """Create missing CAs, identities, keys and client configurations; existing ones stay.
-
-    Keys are readable by root only. Names are Kubernetes'.
-    """
-    folder = lab.pki
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    for each in (folder, *(node.pki for node in lab.nodes)):
-        # Renew due certificates now, because services cannot use expired ones to renew themselves.
-        renewal.renew_due(each, now, folder)
-    authorities = shared_keys(folder, f"steersman-{lab.name}", now)
-    issue(
-        folder, control_identities([str(control.address) for control in lab.controls], SERVICE_CIDR), authorities, now
-    )
-    for name in ("scheduler", "controllers", "cloud-controllers", "ingress", "kube-api"):
-        configure(folder, name, lab.name, lab.apiservers, folder / "ca.crt")
-    for node in lab.nodes:
-        node.pki.mkdir(mode=0o700, parents=True, exist_ok=True)
-        issue(node.pki, node_identities(node.name, [str(node.address)]), authorities, now)
-        for name in ("nodeagent", "netproxy", "dns"):
-            configure(node.pki, name, lab.name, lab.apiservers, folder / "ca.crt")
-
-
-def files(lab: Lab) -> list[renewal.CertificateFile]:
-    """Return all certificates of a lab, with the CAs that can renew them."""
-    authorities = renewal.read_authorities(lab.pki)
-    return [
-        file for folder in (lab.pki, *(node.pki for node in lab.nodes)) for file in renewal.read(folder, authorities)
-    ]
+    """Create missing CAs, identities, keys and client configurations; existing ones stay."""
+    # All labs have the default networks.
+    control = identities.of_control_plane(ClusterSettings(), [str(each.address) for each in lab.controls])
+    nodes = {node.pki: identities.of_node(node.name, [str(node.address)]) for node in lab.nodes}
+    certificates.ensure_all({lab.pki: control, **nodes}, lab.name, lab.apiservers, now)
 
 
 def admin_context(lab: Lab) -> Context:
-    """Return the administrator's client configuration. It contains paths of certificates, which are renewed."""
-    identity = lab.pki / "admin.pem"
-    return Context(
-        name=lab.name,
-        server=lab.sockets("apiserver"),
-        server_name="apiserver",
-        authority=lab.pki / "ca.crt",
-        certificate=identity,
-        key=identity,
-        scheduler=lab.sockets("scheduler"),
-    )
+    """Return the administrator's client configuration."""
+    return certificates.client_context(lab.pki, "admin", lab.name, lab.sockets("apiserver"), lab.sockets("scheduler"))
 
 
 def write_admin(lab: Lab, path: Path) -> None:

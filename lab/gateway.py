@@ -20,11 +20,11 @@ from steersman.config import Context
 from steersman.server import logs
 
 from host.errors import ClusterError
-from host.services.command_lines import APISERVER_PORT, python
+from host.plan.cluster_settings import ClusterSettings
+from host.plan.command_lines import APISERVER_PORT, python
 from host.services.program import Program
 from lab import certificates
 from lab.layout import Lab
-from lab.state_file import LabSettings
 
 log = structlog.get_logger()
 
@@ -86,14 +86,14 @@ def _family(address: ServerAddress) -> socket.AddressFamily:
     return socket.getaddrinfo(address.host, int(address.port), type=socket.SOCK_STREAM)[0][0]
 
 
-def programs(lab: Lab, settings: LabSettings) -> list[Program]:
+def programs(lab: Lab, settings: ClusterSettings) -> list[Program]:
     """Return the gateway, which runs in the computer's network."""
     if not settings.listen:
         return []
     return [Program(PROGRAM, python("lab.gateway", settings.listen, *lab.sockets("apiserver").split(",")))]
 
 
-def write_configuration(lab: Lab, settings: LabSettings) -> None:
+def write_configuration(lab: Lab, settings: ClusterSettings) -> None:
     """Write the client configuration for other computers, which contains the administrator's credentials."""
     lab.remote_config.unlink(missing_ok=True)
     if settings.listen:

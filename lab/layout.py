@@ -10,7 +10,7 @@ from pathlib import Path
 
 from host.errors import ClusterError
 from host.machine import Machine
-from host.services.command_lines import APISERVER_PORT
+from host.plan.command_lines import APISERVER_PORT
 
 ROOT_VARIABLE = "STEERSMAN_LAB_ROOT"
 ROOT = Path("/var/lib/steersman/lab")
@@ -27,8 +27,6 @@ BALANCER_NETWORK = IPv4Network("198.18.0.128/25")
 FABRIC_NETWORK_IPV6 = IPv6Network("fd00:198:18::/64")
 BALANCER_NETWORK_IPV6 = IPv6Network("fd00:198:18::80/121")
 UPLINK_NETWORK = IPv4Network("198.18.255.0/24")
-CLUSTER_CIDR, CLUSTER_CIDR_IPV6 = "10.244.0.0/16", "fd00:244::/48"
-SERVICE_CIDR, SERVICE_CIDR_IPV6 = "10.96.0.0/16", "fd00:96::/112"
 # Unix socket paths end where the kernel's address structure does.
 SOCKET_PATH_MAX = 107
 
@@ -85,11 +83,6 @@ class Lab:
     def remote_config(self) -> Path:
         """Client configuration for other computers, if the lab listens to them."""
         return self.home / "remote.config"
-
-    @property
-    def balancer_pools(self) -> tuple[Path, Path]:
-        """Files with the taken addresses of load balancers, for IPv4 and for IPv6."""
-        return self.home / "load-balancers.json", self.home / "load-balancers-ipv6.json"
 
     @property
     def volumes(self) -> Path:

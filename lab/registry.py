@@ -16,12 +16,12 @@ from dataclasses import replace
 from steersman.server.pki import write_private
 
 from host.machine import Machine
+from host.plan.cluster_settings import ClusterSettings
+from host.plan.command_lines import python, tls
 from host.runtime import registries
 from host.runtime.registries import Registries, Tls
-from host.services.command_lines import python, tls
 from host.services.program import Program
 from lab.layout import Lab
-from lab.state_file import LabSettings
 
 PROGRAM = "docker-registry"
 CACHE = "image-cache"
@@ -30,7 +30,7 @@ CACHE_PORT = 5000
 PORTS = range(5000, 5100)
 
 
-def with_port(settings: LabSettings) -> LabSettings:
+def with_port(settings: ClusterSettings) -> ClusterSettings:
     """Return the settings with a port for the registry, if the lab has one."""
     if settings.registry_port is not None or not settings.has_registry:
         return settings
@@ -59,7 +59,7 @@ def configuration(lab: Lab) -> str:
     )
 
 
-def write_files(lab: Lab, settings: LabSettings) -> bool:
+def write_files(lab: Lab, settings: ClusterSettings) -> bool:
     """Write the configuration files of the registry; return whether a running cache has to be restarted."""
     lab.registry.mkdir(exist_ok=True)
     (lab.registry / "config.yaml").write_text(configuration(lab))
@@ -70,7 +70,7 @@ def write_files(lab: Lab, settings: LabSettings) -> bool:
     return True
 
 
-def push_programs(lab: Lab, settings: LabSettings) -> list[Program]:
+def push_programs(lab: Lab, settings: ClusterSettings) -> list[Program]:
     """Return the registry for pushes, which runs in the computer's network."""
     if not settings.registry_port:
         return []
@@ -78,7 +78,7 @@ def push_programs(lab: Lab, settings: LabSettings) -> list[Program]:
     return [Program("registry", ["env", address, PROGRAM, "serve", str(lab.registry / "config.yaml")], niceness=5)]
 
 
-def cache_programs(lab: Lab, settings: LabSettings) -> list[Program]:
+def cache_programs(lab: Lab, settings: ClusterSettings) -> list[Program]:
     """Return the cache, which runs in the fabric."""
     if not settings.registry_port:
         return []
@@ -94,7 +94,7 @@ def cache_programs(lab: Lab, settings: LabSettings) -> list[Program]:
     return [Program(CACHE, command, niceness=5)]
 
 
-def of_node(lab: Lab, node: Machine, settings: LabSettings) -> Registries:
+def of_node(lab: Lab, node: Machine, settings: ClusterSettings) -> Registries:
     """Return the registries of a node: the configured ones behind the cache."""
     found = registries.parse(settings.registries)
     if settings.registry_port:

@@ -3,27 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from ipaddress import IPv4Address
+from dataclasses import replace
 
 import steersman
 
 from host.addons import catalog
 from host.machine import Machine
-from host.services import command_lines, supervisor
-from host.services.command_lines import ControlPlane, Networks, Node, python, tls
+from host.plan import control_plane as control_plan
+from host.plan import node as node_plan
+from host.plan.cluster_settings import ClusterSettings
+from host.plan.control_plane import ControlPlane
+from host.plan.node import Node
+from host.runtime import containerd
+from host.services import supervisor
 from host.services.program import Program
 from lab import addons, registry
-from lab.layout import (
-    BALANCER_NETWORK,
-    BALANCER_NETWORK_IPV6,
-    CLUSTER_CIDR,
-    CLUSTER_CIDR_IPV6,
-    SERVICE_CIDR,
-    SERVICE_CIDR_IPV6,
-    Lab,
-    address_ipv6,
-)
-from lab.state_file import LabSettings
+from lab.layout import BALANCER_NETWORK, BALANCER_NETWORK_IPV6, Lab, address_ipv6
 
 # Space for the volumes of one node, at most. The nodes share a disk, from which it is taken as volumes fill.
 VOLUME_POOL = "20Gi"
@@ -36,7 +31,7 @@ EVICTION = (
 )
 
 
-def configure(machine: Machine, programs: Sequence[Program], settings: LabSettings) -> None:
+def configure(machine: Machine, programs: Sequence[Program], settings: ClusterSettings) -> None:
     """Write the configuration of a machine's supervisor, for this build."""
     text = supervisor.configuration(machine, programs, log_level=settings.log_level, build=steersman.__version__)
     machine.supervisor_config.write_text(text)
@@ -47,37 +42,32 @@ def is_of_other_build(machine: Machine) -> bool:
     return supervisor.is_of_other_build(machine, steersman.__version__)
 
 
-def store_members(lab: Lab) -> dict[str, IPv4Address]:
+def store_members(lab: Lab) -> dict[str, str]:
     """Return the addresses of the members of the store by name."""
-    return {each.name.replace("control", "store"): each.address for each in lab.controls}
+    return {each.name.replace("control", "store"): str(each.address) for each in lab.controls}
 
 
-def control_plane(lab: Lab, control: Machine, settings: LabSettings) -> ControlPlane:
+def control_plane(lab: Lab, control: Machine, settings: ClusterSettings) -> ControlPlane:
     """Return what a machine with a control plane is started with."""
     return ControlPlane(
-        machine=control,
+        settings=settings,
+        address=str(control.address),
+        home=control.home,
         pki=lab.pki,
         sockets=lab.socket(control, "apiserver").parent,
-        networks=Networks(
-            pods=settings.in_families(CLUSTER_CIDR, CLUSTER_CIDR_IPV6),
-            services=settings.in_families(SERVICE_CIDR, SERVICE_CIDR_IPV6),
-        ),
         members=store_members(lab),
         is_elected=lab.control_planes > 1,
-        node_grace_s=settings.node_grace_s,
-        etcd=settings.etcd,
         # All machines of a lab share the cores of one.
         workers=1,
         is_node=False,
-        is_patient=settings.patient,
     )
 
 
-def control_programs(lab: Lab, control: Machine, settings: LabSettings) -> list[Program]:
+def control_programs(lab: Lab, control: Machine, settings: ClusterSettings) -> list[Program]:
     """Return the services of a machine with a control plane."""
     given = control_plane(lab, control, settings)
     return [
-        *command_lines.control_plane(given),
+        *control_plan.programs(given),
         *(_cloud_programs(lab, given) if settings.cloud else []),
         *(registry.cache_programs(lab, settings) if control == lab.control else []),
         *catalog.control_programs(given, addons.settings_of(lab, settings)),
@@ -86,30 +76,26 @@ def control_programs(lab: Lab, control: Machine, settings: LabSettings) -> list[
 
 def _cloud_programs(lab: Lab, control: ControlPlane) -> list[Program]:
     """Return the cloud-controller-manager and the provider of this lab."""
-    identity = tls(lab.pki / "cloud-provider.pem", lab.pki / "ca.crt")
-    provider = python("lab.cloud", f"--lab={lab.home}", f"--socket={control.cloud_socket}", *identity)
-    # The provider answers in milliseconds, and nodes are switched off and on by hand.
-    return command_lines.cloud(control, provider, "--node-monitor-period=0.5")
+    return [
+        control_plan.cloud_provider(control, "lab.cloud", f"--lab={lab.home}", f"--socket={control.cloud_socket}"),
+        # The provider answers in milliseconds, and nodes are switched off and on by hand.
+        control_plan.cloud_controllers(control, "--node-monitor-period=0.5"),
+    ]
 
 
-def node_programs(lab: Lab, node: Machine, settings: LabSettings) -> list[Program]:
+def node_programs(lab: Lab, node: Machine, settings: ClusterSettings) -> list[Program]:
     """Return the services of a node."""
-    return command_lines.node(
+    return node_plan.programs(
         Node(
+            settings=replace(settings, load_balancers=settings.in_families(BALANCER_NETWORK, BALANCER_NETWORK_IPV6)),
             machine=node,
-            addresses=settings.in_families(node.address, address_ipv6(node)),
+            runtime=containerd.installed(node),
             pki=node.pki,
             authority=lab.pki / "ca.crt",
-            pod_networks=settings.in_families(CLUSTER_CIDR, CLUSTER_CIDR_IPV6),
             cgroup=f"{lab.cgroup}/{node.name}",
             manifests=node.home / "manifests",
-            proxy_mode=settings.proxy_mode,
-            agent_flags=[
-                *EVICTION,
-                *([f"--log-export-url={settings.log_export_url}"] if settings.log_export_url else []),
-            ],
+            address_ipv6=str(address_ipv6(node)),
+            agent_flags=EVICTION,
             volume_pool=VOLUME_POOL,
-            balancer_networks=settings.in_families(BALANCER_NETWORK, BALANCER_NETWORK_IPV6),
-            is_patient=settings.patient,
         )
     )

@@ -7,62 +7,19 @@ import json
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import replace
 from pathlib import Path
 
 from steersman._base import atomic_file, formats
 
 from host.errors import ClusterError
+from host.plan.cluster_settings import UP, ClusterSettings
 from lab import network
 from lab.layout import ROOT, Lab
 
 VERSION_KEY = "format_version"
 # Such labs had no way out, no cloud provider and no registry.
 _SETTINGS_OF_VERSION_0 = {"offline": True, "cloud": False, "registry_port": 0}
-
-
-@dataclass(frozen=True)
-class LabSettings:
-    """Settings of a lab.
-
-    Attributes:
-        node_grace_s: how long a node may be silent before its pods are moved.
-        log_level: lowest level that services log.
-        etcd: whether a real etcd is the store.
-        offline: whether nodes have no way out of the lab.
-        cloud: whether the lab has a cloud provider and a cloud-controller-manager.
-        dual_stack: whether nodes, pods and Services have IPv6 addresses besides their IPv4 addresses.
-        proxy_mode: how nodes forward traffic to Services, a value of netproxy's `--proxy-mode`.
-        registry_port: port of the registry on the computer's loopback; 0: the lab has none; None: not chosen yet.
-        listen: "host:port" at which other computers reach the apiservers; empty: they do not.
-        registries: mirrors, credentials and TLS settings, the text of a `registries.yaml`.
-        addons: names of the enabled addons.
-        log_export_url: collector of OpenTelemetry that gets the logs of all containers; empty: none.
-        patient: whether leases, elections and heartbeats allow for slow machines.
-    """
-
-    node_grace_s: float = 40.0
-    log_level: str = "info"
-    etcd: bool = False
-    offline: bool = False
-    cloud: bool = True
-    dual_stack: bool = False
-    proxy_mode: str = "auto"
-    registry_port: int | None = None
-    listen: str = ""
-    registries: str = ""
-    addons: tuple[str, ...] = ()
-    log_export_url: str = ""
-    patient: bool = False
-
-    @property
-    def has_registry(self) -> bool:
-        """Return whether the lab has a registry, also before its port is known."""
-        return not self.offline if self.registry_port is None else self.registry_port != 0
-
-    def in_families(self, ipv4: object, ipv6: object) -> str:
-        """Return the value of a flag that takes an address or network of each IP family."""
-        return f"{ipv4},{ipv6}" if self.dual_stack else str(ipv4)
 
 
 class LabBusy(ClusterError):
@@ -96,13 +53,13 @@ def locked(lab: Lab) -> Iterator[None]:
                     folder.rmdir()
 
 
-def write(lab: Lab, settings: LabSettings) -> None:
+def write(lab: Lab, settings: ClusterSettings) -> None:
     """Write the size and settings of a lab."""
     size = {"name": lab.name, "nodes": lab.count, "control_planes": lab.control_planes}
-    atomic_file.write(lab.state, json.dumps({VERSION_KEY: formats.LAB_STATE.version, **size, **asdict(settings)}))
+    atomic_file.write(lab.state, json.dumps({VERSION_KEY: formats.LAB_STATE.version, **size, **settings.to_stored(UP)}))
 
 
-def read(lab: Lab) -> tuple[Lab, LabSettings] | None:
+def read(lab: Lab) -> tuple[Lab, ClusterSettings] | None:
     """Return the recorded lab with this name; None if there is none.
 
     Raises:
@@ -121,7 +78,7 @@ def read(lab: Lab) -> tuple[Lab, LabSettings] | None:
         raise formats.UnsupportedFormat(lab.state, reason) from error
 
 
-def _with_flags_of_version_0(lab: Lab, settings: LabSettings) -> LabSettings:
+def _with_flags_of_version_0(lab: Lab, settings: ClusterSettings) -> ClusterSettings:
     """Add the settings that version 0 recorded only in the command lines of its services."""
     try:
         commands = lab.control.supervisor_config.read_text()
@@ -156,7 +113,7 @@ def _check_version(content: object, where: Path | str) -> int:
     return formats.LAB_STATE.check(content.get(VERSION_KEY), where, unmarked=0 if "complete" in content else 1)
 
 
-def parse(text: str, where: Path | str = "lab.json") -> tuple[Lab, LabSettings]:
+def parse(text: str, where: Path | str = "lab.json") -> tuple[Lab, ClusterSettings]:
     """Return the lab and the settings in a state file of this release or an earlier one; `where` names it.
 
     Raises:
@@ -167,12 +124,10 @@ def parse(text: str, where: Path | str = "lab.json") -> tuple[Lab, LabSettings]:
         content = json.loads(text)
         if _check_version(content, where) == 0:
             content |= _SETTINGS_OF_VERSION_0
-        known = {field.name: content[field.name] for field in fields(LabSettings) if field.name in content}
-        known["addons"] = tuple(map(str, known.get("addons", ())))
         # A lab from before this setting keeps its mode.
-        known.setdefault("proxy_mode", "iptables")
+        settings = ClusterSettings.from_stored({"proxy_mode": "iptables", **content}, UP)
         controls = int(content.get("control_planes", 1))
-        return Lab(content["name"], int(content["nodes"]), control_planes=controls), LabSettings(**known)
+        return Lab(content["name"], int(content["nodes"]), control_planes=controls), settings
     except (KeyError, TypeError) as error:
         raise ValueError(f"incomplete: {error}") from error
 

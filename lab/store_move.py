@@ -12,18 +12,18 @@ from pathlib import Path
 from steersman._base import atomic_file
 
 from host.membership.store_command import store_command
+from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.services import supervisor
 from host.subprocesses import CommandFailed, run
 from lab import network, services
 from lab.layout import Lab
-from lab.state_file import LabSettings
 
 STORE = "store"
 ANSWER_S, TRANSFER_S, RETRY_S = 60.0, 3600.0, 0.2
 
 
-def move(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progress) -> None:
+def move(lab: Lab, settings: ClusterSettings, wanted: ClusterSettings, progress: Progress) -> None:
     """Move all keys from the store of some settings to that of others. Afterwards only the new store runs.
 
     After a failure the old data is in its place, and no service of the control planes runs.
@@ -71,7 +71,7 @@ def _free_name(folder: Path) -> Path:
     return found
 
 
-def _run_only(lab: Lab, settings: LabSettings, names: Collection[str]) -> None:
+def _run_only(lab: Lab, settings: ClusterSettings, names: Collection[str]) -> None:
     """Stop all services of the control planes but some."""
     for control in lab.controls:
         programs = [each for each in services.control_programs(lab, control, settings) if each.name in names]

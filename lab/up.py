@@ -4,43 +4,27 @@ from __future__ import annotations
 
 import asyncio
 import os
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
 from steersman import config as client_config
-from steersman import errors
 from steersman._base import atomic_file
-from steersman.client import Api, connect
-from steersman.clock import from_timestamp
-from steersman.controller.informer import Informer
-from steersman.core.v1.node_pb2 import Node
 
-from host.deadline import Deadline, wait_for
-from host.errors import ClusterError
 from host.machine import Machine
+from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.runtime import containerd
-from host.services import readiness, supervisor
+from host.services import supervisor
 from host.services.program import Program
-from host.subprocesses import CommandFailed
 from lab import certificates, first_release, gateway, network, registry, services, state_file, uplink
 from lab.layout import Lab
-from lab.machines import power, process_tree
-from lab.state_file import LabSettings
+from lab.machines import process_tree, readiness
+from lab.machines.readiness import LabFailed
 
-# Time in which the computer makes no progress (`host.deadline`).
-START_DEADLINE_S = 30.0
 END_GRACE_S = 5.0
-POLL_S = 0.02
-
-
-class LabFailed(ClusterError):
-    """The lab did not start; the message names the missing condition and the log."""
 
 
 @dataclass(frozen=True)
@@ -65,7 +49,7 @@ class Changes:
 
 def bring_up(
     lab: Lab,
-    settings: LabSettings,
+    settings: ClusterSettings,
     config: Path,
     progress: Progress,
     runner: asyncio.Runner,
@@ -89,123 +73,161 @@ def bring_up(
         LabFailed: a part did not come up in time.
         CommandFailed: a program that was needed failed.
     """
-    since = datetime.now(UTC).replace(microsecond=0)
-    chosen = list(lab.machines if only is None else only)
+    start = _Start(lab, settings, runner)
     first_release.migrate(lab)
-    is_upgrade = any(map(services.is_of_other_build, lab.machines))
     with progress.step(f"network of {lab.count} nodes, certificates"):
-        cut_off, reconfigured = _lay_out(lab, settings)
-    for machine in lab.machines:
-        if machine.name in cut_off:
-            process_tree.end(machine, grace_s=END_GRACE_S)
-    running = [machine for machine in lab.machines if supervisor.is_running(machine)]
-    for machine in running:
-        reconfigured[machine.name] += supervisor.stopped_services(machine)
-    updates = [
-        update for machine in running if (update := supervisor.read_changes(machine, reconfigured[machine.name]))
-    ]
-    started = [machine for machine in chosen if machine not in running]
-    running_controls = sum(machine in running or machine in started for machine in lab.controls)
-    changes = Changes(
-        [machine.name for machine in started],
-        [f"{update.machine.name}/{service}" for update in updates for service in update.services],
-        max(0, lab.control_planes // 2 + 1 - running_controls),
-        is_upgrade,
-    )
-    upgraded = [update.machine for update in updates if is_upgrade]
-    proxies = uplink.proxies(os.environ)
+        start.record_settings()
+        start.connect_machines()
+        start.issue_certificates()
+        start.write_configurations()
+    changes = start.find_changes(lab.machines if only is None else only)
     with process_tree.Launcher() as launcher:
-        if started:
+        if changes.started:
             launcher.load()
-        _set_uplink(lab, settings, proxies)
+        start.set_uplink()
         if changes:
-            names = [f"{machine.name} in the new version" for machine in upgraded] or changes.restarted
-            with progress.step(f"starting {', '.join((*changes.started, *names))}"):
-                for machine in started:
-                    process_tree.end(machine, grace_s=0)
-                    if machine != lab.control:
-                        # A power cut disconnects a machine.
-                        network.set_cable(lab, machine, is_plugged=True)
-                    launcher.start(machine, proxies.environment)
-                for update in updates:
-                    supervisor.restart(update)
-                    if is_upgrade and update.machine in lab.controls and not changes.missing_controls:
-                        # The other control planes serve meanwhile.
-                        runner.run(_all_ready(lab, [update.machine], since))
-                awaited = [*started, *upgraded]
-                _in_parallel(_equip, [node for node in lab.nodes if node in awaited])
-                if not changes.missing_controls:
-                    runner.run(_all_ready(lab, awaited, since))
+            with progress.step(f"starting {start.describe(changes)}"):
+                start.switch_on(launcher)
+                start.restart_changed_services(changes)
+                start.import_images()
+                start.wait_until_ready(changes)
     if changes or not _is_configured(lab, config):
         certificates.write_admin(lab, config)
     return changes
 
 
-def _lay_out(lab: Lab, settings: LabSettings) -> tuple[set[str], dict[str, list[str]]]:
-    """Write the files of a lab and create its network.
+class _Start:
+    """The steps of one start of a lab, in their order."""
 
-    Returns:
-        The names of the machines without a link, and by machine the services whose configuration files have changed.
-    """
-    reconfigured: dict[str, list[str]] = {machine.name: [] for machine in lab.machines}
-    atomic_file.make_directory(lab.home, 0o700)
-    state_file.write(lab, settings)
-    cut_off = network.ensure(lab)
-    if settings.dual_stack:
-        network.ensure_ipv6(lab)
-    certificates.ensure(lab, datetime.now(UTC))
-    lower_oom_score = containerd.may_lower_oom_score()
-    hosts = "".join(f"{machine.address} {machine.name}\n" for machine in lab.machines)
-    resolver = "" if settings.offline else f"nameserver {uplink.RESOLVER}\n"
-    for machine in (*lab.machines, lab.uplink):
-        machine.logs.mkdir(parents=True, exist_ok=True)
-        # Written in place: machines that run have these very files bound.
-        (machine.home / "hosts").write_text(f"127.0.0.1 localhost\n::1 localhost\n{hosts}")
-        (machine.home / "resolv.conf").write_text(resolver)
-    for node in lab.nodes:
-        given = registry.of_node(lab, node, settings)
-        if containerd.configure(node, lower_oom_score=lower_oom_score, registries=given):
-            reconfigured[node.name].append("containerd")
-        services.configure(node, services.node_programs(lab, node, settings), settings)
-    for control in lab.controls:
-        services.configure(control, services.control_programs(lab, control, settings), settings)
-    if settings.registry_port and registry.write_files(lab, settings):
-        reconfigured[lab.control.name].append(registry.CACHE)
-    return cut_off, reconfigured
+    def __init__(self, lab: Lab, settings: ClusterSettings, runner: asyncio.Runner) -> None:
+        self._lab = lab
+        self._settings = settings
+        self._runner = runner
+        self._since = datetime.now(UTC).replace(microsecond=0)
+        self._is_upgrade = any(map(services.is_of_other_build, lab.machines))
+        self._proxies = uplink.proxies(os.environ)
+        # By machine, the services whose configuration files have changed.
+        self._reconfigured: dict[str, list[str]] = {machine.name: [] for machine in lab.machines}
+        self._unlinked: set[str] = set()
+        self._started: list[Machine] = []
+        self._updates: list[supervisor.Update] = []
 
+    @property
+    def _upgraded(self) -> list[Machine]:
+        return [update.machine for update in self._updates if self._is_upgrade]
 
-def _set_uplink(lab: Lab, settings: LabSettings, proxies: uplink.Proxies) -> None:
-    """Enable or disable the lab's uplink, and beside it the registry for pushes and the gateway."""
-    machine = lab.uplink
-    programs = [*registry.push_programs(lab, settings), *gateway.programs(lab, settings)]
-    gateway.write_configuration(lab, settings)
-    if not settings.offline:
-        programs.append(Program(uplink.PROGRAM, uplink.command(lab, proxies)))
-    before = machine.supervisor_config.read_text() if machine.supervisor_config.exists() else ""
-    services.configure(machine, programs, settings)
-    is_current = before == machine.supervisor_config.read_text() and supervisor.is_running(machine)
-    if not is_current or not (settings.offline or network.has_default_route(lab.control)):
-        process_tree.end(machine, grace_s=END_GRACE_S)
-        if settings.registry_port and not registry.is_free(settings.registry_port):
-            raise LabFailed(
-                f"port {settings.registry_port} of localhost is in use, so the cluster's registry cannot start; "
-                "steer up --registry-port chooses another"
-            )
-        if settings.listen and not gateway.is_free(settings.listen):
-            raise LabFailed(
-                f"{settings.listen} is not an address of this computer, or in use; steer up --listen chooses another, "
-                "and --listen off none"
-            )
-        if programs:
-            process_tree.start(machine, {})
-        if settings.listen:
-            _wait(lambda: gateway.answers(settings.listen), "the gateway of the lab", machine)
+    def record_settings(self) -> None:
+        atomic_file.make_directory(self._lab.home, 0o700)
+        state_file.write(self._lab, self._settings)
+
+    def connect_machines(self) -> None:
+        self._unlinked = network.ensure(self._lab)
+        if self._settings.dual_stack:
+            network.ensure_ipv6(self._lab)
+
+    def issue_certificates(self) -> None:
+        certificates.ensure(self._lab, datetime.now(UTC))
+
+    def write_configurations(self) -> None:
+        lab, settings = self._lab, self._settings
+        lower_oom_score = containerd.may_lower_oom_score()
+        hosts = "".join(f"{machine.address} {machine.name}\n" for machine in lab.machines)
+        resolver = "" if settings.offline else f"nameserver {uplink.RESOLVER}\n"
+        for machine in (*lab.machines, lab.uplink):
+            machine.logs.mkdir(parents=True, exist_ok=True)
+            # Written in place: machines that run have these very files bound.
+            (machine.home / "hosts").write_text(f"127.0.0.1 localhost\n::1 localhost\n{hosts}")
+            (machine.home / "resolv.conf").write_text(resolver)
+        for node in lab.nodes:
+            given = registry.of_node(lab, node, settings)
+            if containerd.configure(node, lower_oom_score=lower_oom_score, registries=given):
+                self._reconfigured[node.name].append("containerd")
+            services.configure(node, services.node_programs(lab, node, settings), settings)
+        for control in lab.controls:
+            services.configure(control, services.control_programs(lab, control, settings), settings)
+        if settings.registry_port and registry.write_files(lab, settings):
+            self._reconfigured[lab.control.name].append(registry.CACHE)
+
+    def find_changes(self, wanted: Sequence[Machine]) -> Changes:
+        """Find the machines to start and the services to restart. A machine that had lost its link is ended."""
+        lab = self._lab
+        for machine in lab.machines:
+            if machine.name in self._unlinked:
+                process_tree.end(machine, grace_s=END_GRACE_S)
+        running = [machine for machine in lab.machines if supervisor.is_running(machine)]
+        for machine in running:
+            changed = self._reconfigured[machine.name] + supervisor.stopped_services(machine)
+            if update := supervisor.read_changes(machine, changed):
+                self._updates.append(update)
+        self._started = [machine for machine in wanted if machine not in running]
+        running_controls = sum(machine in running or machine in self._started for machine in lab.controls)
+        return Changes(
+            [machine.name for machine in self._started],
+            [f"{update.machine.name}/{service}" for update in self._updates for service in update.services],
+            max(0, lab.control_planes // 2 + 1 - running_controls),
+            self._is_upgrade,
+        )
+
+    def describe(self, changes: Changes) -> str:
+        names = [f"{machine.name} in the new version" for machine in self._upgraded] or changes.restarted
+        return ", ".join((*changes.started, *names))
+
+    def set_uplink(self) -> None:
+        """Enable or disable the lab's uplink, and beside it the registry for pushes and the gateway."""
+        lab, settings, proxies, machine = self._lab, self._settings, self._proxies, self._lab.uplink
+        programs = [*registry.push_programs(lab, settings), *gateway.programs(lab, settings)]
+        gateway.write_configuration(lab, settings)
         if not settings.offline:
-            _wait(lambda: network.has_default_route(lab.control), "the uplink of the lab", machine)
-    if settings.offline:
-        uplink.close_way(lab)
-    else:
-        uplink.open_way(lab, proxies)
+            programs.append(Program(uplink.PROGRAM, uplink.command(lab, proxies)))
+        before = machine.supervisor_config.read_text() if machine.supervisor_config.exists() else ""
+        services.configure(machine, programs, settings)
+        is_current = before == machine.supervisor_config.read_text() and supervisor.is_running(machine)
+        if not is_current or not (settings.offline or network.has_default_route(lab.control)):
+            process_tree.end(machine, grace_s=END_GRACE_S)
+            if settings.registry_port and not registry.is_free(settings.registry_port):
+                raise LabFailed(
+                    f"port {settings.registry_port} of localhost is in use, so the cluster's registry cannot start; "
+                    "steer up --registry-port chooses another"
+                )
+            if settings.listen and not gateway.is_free(settings.listen):
+                raise LabFailed(
+                    f"{settings.listen} is not an address of this computer, or in use; steer up --listen chooses "
+                    "another, and --listen off none"
+                )
+            if programs:
+                process_tree.start(machine, {})
+            if settings.listen:
+                readiness.wait(lambda: gateway.answers(settings.listen), "the gateway of the lab", machine)
+            if not settings.offline:
+                readiness.wait(lambda: network.has_default_route(lab.control), "the uplink of the lab", machine)
+        if settings.offline:
+            uplink.close_way(lab)
+        else:
+            uplink.open_way(lab, proxies)
+
+    def switch_on(self, launcher: process_tree.Launcher) -> None:
+        for machine in self._started:
+            process_tree.end(machine, grace_s=0)
+            if machine != self._lab.control:
+                # A power cut disconnects a machine.
+                network.set_cable(self._lab, machine, is_plugged=True)
+            launcher.start(machine, self._proxies.environment)
+
+    def restart_changed_services(self, changes: Changes) -> None:
+        for update in self._updates:
+            supervisor.restart(update)
+            if self._is_upgrade and update.machine in self._lab.controls and not changes.missing_controls:
+                # The other control planes serve meanwhile.
+                self._runner.run(readiness.all_ready(self._lab, [update.machine], self._since))
+
+    def import_images(self) -> None:
+        nodes = [node for node in self._lab.nodes if node in (*self._started, *self._upgraded)]
+        with ThreadPoolExecutor(max(1, len(nodes))) as pool:
+            list(pool.map(readiness.import_images, nodes))
+
+    def wait_until_ready(self, changes: Changes) -> None:
+        if not changes.missing_controls:
+            self._runner.run(readiness.all_ready(self._lab, [*self._started, *self._upgraded], self._since))
 
 
 def _is_configured(lab: Lab, config: Path) -> bool:
@@ -213,139 +235,3 @@ def _is_configured(lab: Lab, config: Path) -> bool:
         return client_config.load(config, lab.name) == certificates.admin_context(lab)
     except client_config.ConfigError:
         return False
-
-
-def _equip(node: Machine) -> None:
-    """Import the images of a node as soon as its containerd answers."""
-    try:
-        readiness.import_images(node, Deadline(START_DEADLINE_S), _failure_check([node]))
-    except CommandFailed as error:
-        raise LabFailed(f"node {node.name} failed to import images: {error}; see {node.logs}") from error
-
-
-def _wait(ready: Callable[[], bool], what: str, machine: Machine) -> None:
-    deadline, check = Deadline(START_DEADLINE_S), _failure_check([machine])
-    while not ready():
-        check()
-        if deadline.has_passed():
-            said = process_tree.boot_failure(machine)
-            raise LabFailed(
-                f"{what} did not start within {deadline.waited_s:.0f} s; see {machine.logs}"
-                + (f": {said}" if said else "")
-            )
-        time.sleep(POLL_S)
-
-
-def _failure_check(machines: Sequence[Machine]) -> Callable[[], None]:
-    """Return a function that raises LabFailed when a started machine has died, or a service of it keeps failing."""
-    loops = {machine: readiness.CrashLoops(supervisor.Supervisor(machine).states) for machine in machines}
-
-    def check() -> None:
-        for machine, found in loops.items():
-            if not power.is_on(machine.power_lock):
-                said = process_tree.boot_failure(machine) or "it has logged nothing"
-                raise LabFailed(f"the machine {machine.name} ended while it started: {said}; see {machine.logs}")
-            if failing := found.find():
-                words = "".join(f"\n  {_last_words(machine, service)}" for service in failing)
-                raise LabFailed(f"a service of {machine.name} failed again and again; see {machine.logs}{words}")
-
-    return check
-
-
-def _in_parallel(work: Callable[[Machine], None], nodes: list[Machine]) -> None:
-    with ThreadPoolExecutor(max_workers=max(1, len(nodes))) as pool:
-        for done in [pool.submit(work, node) for node in nodes]:
-            done.result()
-
-
-async def _all_ready(lab: Lab, started: Sequence[Machine], since: datetime) -> None:
-    """Wait until the started apiservers serve, and the started nodes have reported Ready since a given time."""
-    missing = {machine.name for machine in started}
-    reasons: dict[str, str] = {}
-
-    async def ready(api: Api) -> None:
-        for control in lab.controls:
-            if control in started:
-                await _apiserver_ready(lab, control)
-                missing.discard(control.name)
-        await every_node_ready(api, missing, since, reasons)
-
-    deadline = Deadline(START_DEADLINE_S)
-    try:
-        async with connect(certificates.admin_context(lab)) as api:
-            await wait_for(ready(api), deadline, _failure_check(started))
-    except TimeoutError as error:
-        named = [f"{name} ({reasons[name]})" if reasons.get(name) else name for name in sorted(missing)]
-        where = ", ".join(named) or "the control plane"
-        raise LabFailed(f"not ready within {deadline.waited_s:.0f} s: {where}\n{_all_last_words(lab)}") from error
-
-
-async def _apiserver_ready(lab: Lab, control: Machine) -> None:
-    """Wait until the apiserver of a machine answers from its store."""
-    context = replace(certificates.admin_context(lab), server=f"unix:{lab.socket(control, 'apiserver')}")
-    async with connect(context) as api:
-        api.wait_for_server = True
-        while True:
-            with suppress(errors.Unavailable, errors.DeadlineExceeded):
-                await api.namespaces.list()
-                return
-
-
-def failing_services(lab: Lab) -> list[str]:
-    """Return the services that end again and again, "n1/netproxy", each with its last log line."""
-    found = []
-    for machine in (*lab.machines, lab.uplink):
-        try:
-            states = supervisor.states(machine)
-        except supervisor.SupervisorAway:
-            continue
-        found += [_last_words(machine, state.name) for state in states if state.is_failing]
-    return found
-
-
-def _last_words(machine: Machine, service: str) -> str:
-    """Return the last log line of a service, after its name."""
-    text = (machine.logs / f"{service}.log").read_text(errors="replace").strip()
-    return f"{machine.name}/{service}: {text.splitlines()[-1][:300] if text else '(nothing)'}"
-
-
-def _all_last_words(lab: Lab) -> str:
-    """Return the last log line of every service."""
-    return "\n".join(
-        f"  {_last_words(machine, log.stem)}"
-        for machine in lab.machines
-        for log in sorted(machine.logs.glob("*.log"))
-        if log.stem not in ("machine", "supervisord")
-    )
-
-
-async def every_node_ready(api: Api, missing: set[str], since: datetime, reasons: dict[str, str] | None = None) -> None:
-    """Wait until nodes have reported Ready since a given time, and take their names from the missing ones.
-
-    `reasons` gets, by node, the message of its condition while it is not ready.
-    """
-    changed = asyncio.Event()
-    nodes: Informer[Node] = Informer(api.nodes)
-
-    def note(_old: Node | None, new: Node | None) -> None:
-        if new is not None and reasons is not None:
-            reasons[new.metadata.name] = readiness.why_not_ready(new)
-        # Ignore conditions that were reported before the machine was started.
-        if new is not None and any(
-            condition.type == "Ready"
-            and condition.status == "True"
-            and from_timestamp(condition.last_heartbeat_time) >= since
-            for condition in new.status.conditions
-        ):
-            missing.discard(new.metadata.name)
-        changed.set()
-
-    nodes.on_change(note)
-    following = asyncio.create_task(nodes.run())
-    try:
-        await nodes.synced()
-        while missing:
-            changed.clear()
-            await changed.wait()
-    finally:
-        following.cancel()

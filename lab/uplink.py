@@ -13,9 +13,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit, urlunsplit
 
+from host.plan.cluster_settings import PODS, SERVICES
 from host.subprocesses import run
 from lab import network
-from lab.layout import CLUSTER_CIDR, FABRIC_NETWORK, SERVICE_CIDR, UPLINK_NETWORK, Lab
+from lab.layout import FABRIC_NETWORK, UPLINK_NETWORK, Lab
 
 PROGRAM = "slirp4netns"
 DEVICE = "uplink0"
@@ -23,7 +24,7 @@ DEVICE = "uplink0"
 LOOPBACK, RESOLVER = UPLINK_NETWORK[2], UPLINK_NETWORK[3]
 _PROXIES = ("http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY")
 _NO_PROXY = ("no_proxy", "NO_PROXY")
-_INSIDE = ("localhost", "127.0.0.0/8", str(FABRIC_NETWORK), CLUSTER_CIDR, SERVICE_CIDR, ".svc", ".cluster.local")
+_INSIDE = ("localhost", "127.0.0.0/8", str(FABRIC_NETWORK), PODS, SERVICES, ".svc", ".cluster.local")
 
 
 @dataclass(frozen=True)
@@ -92,7 +93,7 @@ def open_way(lab: Lab, chosen: Proxies) -> None:
     """
     inside = ("nsenter", f"--net={network.NAMESPACES / lab.control.namespace}")
     # Addresses of Services and pods that no rule rewrites must not leave the lab.
-    for cidr in (SERVICE_CIDR, CLUSTER_CIDR):
+    for cidr in (SERVICES, PODS):
         run("ip", "-n", lab.control.namespace, "route", "replace", "unreachable", cidr)
     run(*inside, "iptables-restore", "--wait", stdin=rules(chosen))
     run(*inside, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")

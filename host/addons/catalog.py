@@ -12,7 +12,8 @@ from steersman._client import xds
 from host import requirements
 from host.addons import dashboard, kube_api
 from host.errors import ClusterError
-from host.services.command_lines import APISERVER_PORT, ControlPlane, python, tls
+from host.plan.command_lines import APISERVER_PORT, python, tls
+from host.plan.control_plane import ControlPlane
 from host.services.program import Program
 
 
@@ -64,9 +65,9 @@ def _metrics(control: ControlPlane, settings: AddonSettings) -> list[Program]:
     """Return the database of metrics. Each control plane has its own with all metrics, so the loss of one is no gap."""
     command = python(
         "addons.metrics",
-        f"--data-dir={control.machine.home / 'metrics'}",
+        f"--data-dir={control.home / 'metrics'}",
         f"--certificates-dir={control.pki}",
-        f"--controllers={control.machine.address}:10252",
+        f"--controllers={control.address}:10252",
         *(["--cloud"] if settings.has_cloud else []),
         *(["--ingress"] if "ingress" in settings.enabled else []),
     )
@@ -75,11 +76,11 @@ def _metrics(control: ControlPlane, settings: AddonSettings) -> list[Program]:
 
 def _ingress(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
     """Return the ingress controller, which is reached at the address of each control plane."""
-    address, pki = control.machine.address, control.pki
+    address, pki = control.address, control.pki
     command = python(
         "addons.ingress",
         f"--config={pki / 'ingress'}.config",
-        f"--data-dir={control.machine.home / 'ingress'}",
+        f"--data-dir={control.home / 'ingress'}",
         f"--metrics-address={address}:10254",
         f"--xds-address={address}:{xds.PORT}",
         *tls(pki / "ingress.pem", pki / "ca.crt"),
@@ -97,7 +98,7 @@ def _kube_api(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
         "addons.kube_api",
         f"--config={identity.with_suffix('.config')}",
         f"--bind-address=:{kube_api.PORT}",
-        f"--apiserver={control.machine.address}:{APISERVER_PORT}",
+        f"--apiserver={control.address}:{APISERVER_PORT}",
         f"--tls-cert-file={identity}",
         f"--tls-private-key-file={identity}",
     )
@@ -156,6 +157,12 @@ ADDONS = {
         ),
     )
 }
+# The other services of `addons/`, which need no switch.
+BUILT_IN = {
+    "dns": "Names of Services and pods, on each node",
+    "image-cache": "Pull-through cache of images, in labs of steer up that have a registry",
+    "local-volumes": "Storage driver of the default class, on each node",
+}
 
 
 class AddonError(ClusterError):
@@ -165,6 +172,8 @@ class AddonError(ClusterError):
 def check_names(names: Sequence[str]) -> None:
     """Check that addons exist. Raises AddonError."""
     for name in names:
+        if name in BUILT_IN:
+            raise AddonError(f"the addon {name!r} is built in, and cannot be enabled or disabled")
         if name not in ADDONS:
             raise AddonError(f"there is no addon {name!r}; steer addons list shows all")
 

@@ -20,7 +20,7 @@ from steersman.core.v1 import ConfigMap, Pod
 from host.addons import catalog, objects
 from host.addons.catalog import ADDONS, AddonSettings
 from host.deadline import Deadline
-from host.init import SETTINGS_MAP
+from host.membership import shared_settings
 from host.requirements import RequirementsMissing
 from host.services.pods import NAMESPACE, launcher, mounted_folders, pod_spec
 from host.services.program import Program
@@ -44,7 +44,7 @@ def names_in(published: ConfigMap) -> list[str]:
 
 async def enabled(api: Api) -> list[str]:
     """Return the names of the enabled addons. Raises ApiError."""
-    return names_in(await api.configmaps.get(SETTINGS_MAP, namespace=NAMESPACE))
+    return names_in(await api.configmaps.get(shared_settings.NAME, namespace=NAMESPACE))
 
 
 def program_of(chosen: MachineSettings, name: str, addons: Sequence[str]) -> Program:
@@ -79,7 +79,7 @@ async def change(chosen: MachineSettings, enable: Sequence[str], disable: Sequen
             # The same command may run on another control plane.
             published.data[KEY] = ",".join(sorted({*names_in(published), *enable}.difference(disable)))
 
-        wanted = names_in(await api.configmaps.modify(SETTINGS_MAP, choose, namespace=NAMESPACE))
+        wanted = names_in(await api.configmaps.modify(shared_settings.NAME, choose, namespace=NAMESPACE))
         await _write(api, chosen, sorted({*wanted, *disable}), wanted)
         if disable:
             await _wait_for_end(api, disable)

@@ -4,38 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import ipaddress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 from steer.errors import CommandError
 
 from host.commands.errors import explained
+from host.commands.setting_options import given, ipv6_address_option, setting_options
+from host.plan.cluster_settings import FLAGS, INIT, ClusterSettings
 
 if TYPE_CHECKING:
     from host.settings import MachineSettings
-
-
-def _network(_context: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
-    if value is None:
-        return None
-    try:
-        return str(ipaddress.IPv4Network(value))
-    except ValueError as error:
-        raise click.BadParameter(f"{value!r} is not an IPv4 network: {error}", param=parameter) from None
-
-
-def _cluster_name(_context: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
-    from host.settings import check_cluster_name
-
-    if value is not None:
-        try:
-            check_cluster_name(value)
-        except ValueError as error:
-            raise click.BadParameter(str(error), param=parameter) from None
-    return value
 
 
 def _addons(_context: click.Context, parameter: click.Parameter, value: str | None) -> tuple[str, ...]:
@@ -60,40 +42,12 @@ Examples:
   steer init --from-backup monday.backup  restore a cluster whose control planes are lost
 """
 )
-@click.option("--name", metavar="NAME", help="Name of the node.  [default: the host name]")
+@click.option("--name", "node_name", metavar="NAME", help="Name of the node.  [default: the host name]")
 @click.option(
     "--address", metavar="IP", help="Address for the other machines.  [default: the address of the default route]"
 )
-@click.option(
-    "--cluster-name", metavar="NAME", callback=_cluster_name, help="Name of the cluster.  [default: steersman]"
-)
-@click.option("--pod-network", metavar="CIDR", callback=_network, help="Network of all pods.  [default: 10.244.0.0/16]")
-@click.option(
-    "--service-network", metavar="CIDR", callback=_network, help="Network of Services.  [default: 10.96.0.0/16]"
-)
-@click.option(
-    "--load-balancers",
-    metavar="CIDR",
-    callback=_network,
-    help="Free addresses in the machines' network, for Services of the type LoadBalancer.  [default: none]",
-)
-@click.option(
-    "--proxy-mode",
-    type=click.Choice(["auto", "iptables", "ipvs", "nftables"]),
-    help="How nodes forward traffic to Services.  [default: auto]",
-)
-@click.option(
-    "--run-mode",
-    type=click.Choice(["services", "static-pods", "self-hosted"]),
-    help="How control planes run: as system services, as static pods, or as pods of the cluster itself.  "
-    "[default: services]",
-)
-@click.option(
-    "--patient",
-    is_flag=True,
-    default=None,
-    help="For slow machines: longer leases, elections and heartbeats on all machines. Failures are noticed later.",
-)
+@ipv6_address_option
+@setting_options(INIT)
 @click.option(
     "--addons",
     metavar="NAME,...",
@@ -109,22 +63,19 @@ Examples:
 @click.pass_context
 def init(
     ctx: click.Context,
-    name: str | None,
+    /,
+    node_name: str | None,
     address: str | None,
-    cluster_name: str | None,
-    pod_network: str | None,
-    service_network: str | None,
-    load_balancers: str | None,
-    proxy_mode: str | None,
-    run_mode: str | None,
+    ipv6_address: str | None,
     addons: tuple[str, ...],
     from_backup: Path | None,
-    patient: bool | None = None,
+    **values: object,
 ) -> None:
     """Make this machine the first of a cluster: a control plane that also runs pods.
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
-    and restarts stopped services. steer reset undoes it.
+    and restarts stopped services. steer reset undoes it. On a control plane, --node-grace-period, --log-level and
+    --log-export-url change the running cluster; the other settings stay.
     """
     from steersman.server import logs
 
@@ -139,30 +90,21 @@ def init(
 
     with explained(), lock.exclusive("steer init"):
         logs.configure("steer", level="error")
-        given = {
-            "name": cluster_name,
-            "pods": pod_network,
-            "services": service_network,
-            "load_balancers": load_balancers,
-            "proxy_mode": proxy_mode,
-            "run_mode": run_mode,
-            "patient": patient or None,
-        }
-        known = settings.read()
-        cluster = {key: value for key, value in given.items() if value is not None}
+        known, cluster = settings.read(), given(values)
         if from_backup is not None:
             if known is not None or cluster:
                 raise CommandError(
                     "--from-backup restores all settings, on a machine without a cluster; steer init alone continues "
                     "after a failure, and steer reset deletes what is here"
                 )
-            cluster = asdict(backup.describe(from_backup))
-        chosen = _settings(known, name, address, cluster)
+            cluster = backup.describe(from_backup).to_stored(INIT)
+        changes = {key: value for key, value in cluster.items() if FLAGS[key].is_changeable}
+        chosen = _settings(known, node_name, address, ipv6_address, cluster)
         preflight.check(
             chosen.address,
             is_control_plane=True,
             is_running=known is not None,
-            proxy_mode=chosen.cluster.proxy_mode,
+            cluster=chosen.cluster,
             addons=addons,
         )
         progress = Progress()
@@ -179,6 +121,9 @@ def init(
             config = save_context(ctx, chosen)
             if known is not None and known.is_complete:
                 what = f"restarted {', '.join(changed)}" if changed else "nothing was changed"
+                if changes:
+                    runner.run(first_machine.change_settings(chosen, changes))
+                    what = "run steer restart on each machine to apply the settings"
                 click.echo(f"This machine is a control plane of the cluster {chosen.cluster.name!r}; {what}.")
                 return
             click.echo(f"\nThe cluster {chosen.cluster.name!r} is up. steer uses it ({config}):\n")
@@ -188,20 +133,29 @@ def init(
 
 
 def _settings(
-    known: MachineSettings | None, name: str | None, address: str | None, cluster: dict[str, Any]
+    known: MachineSettings | None,
+    name: str | None,
+    address: str | None,
+    address_ipv6: str | None,
+    cluster: dict[str, object],
 ) -> MachineSettings:
     """Return the settings of this machine: what it has, or what the flags say."""
     from host import address_change, addresses
-    from host.commands.preflight import machine_address, machine_name
-    from host.settings import ClusterSettings, MachineSettings
+    from host.commands.preflight import machine_address, machine_address_ipv6, machine_name
+    from host.settings import MachineSettings
 
     if known is not None:
         if known.is_joining and not known.is_complete:
             raise CommandError("this machine has an unfinished steer join; repeat it, or run steer reset first")
         if not known.is_control_plane:
             raise CommandError(f"this machine is a node of the cluster {known.cluster.name!r}; steer reset removes it")
+        fixed = {key: value for key, value in cluster.items() if not FLAGS[key].is_changeable}
         wanted = replace(
-            known, name=name or known.name, address=address or known.address, cluster=replace(known.cluster, **cluster)
+            known,
+            name=name or known.name,
+            address=address or known.address,
+            address_ipv6=address_ipv6 or known.address_ipv6,
+            cluster=known.cluster.changed(fixed),
         )
         if problem := address_change.describe(known):
             raise CommandError(problem)
@@ -210,23 +164,25 @@ def _settings(
                 f"this machine is a control plane of the cluster {known.cluster.name!r}, and keeps its settings; "
                 "steer reset deletes them, with all data"
             )
-        return known
+        return known if known.is_complete else replace(known, cluster=known.cluster.changed(cluster))
     chosen = address or addresses.main_address()
     if not chosen:
         raise CommandError("this machine has no default route, and no address or several; choose one with --address")
     machine_address(chosen)
-    settings = ClusterSettings(**cluster)
+    settings = ClusterSettings().changed(cluster)
     _check_networks(chosen, settings)
     own = machine_name(name)
-    return MachineSettings(own, chosen, settings, members={own: chosen})
+    return MachineSettings(
+        own, chosen, settings, members={own: chosen}, address_ipv6=machine_address_ipv6(chosen, address_ipv6, settings)
+    )
 
 
-def _check_networks(address: str, cluster: object) -> None:
+def _check_networks(address: str, cluster: ClusterSettings) -> None:
     """Refuse networks that overlap each other, or contain the machine."""
-    from host.settings import ClusterSettings
 
-    assert isinstance(cluster, ClusterSettings)
     pods, services = ipaddress.IPv4Network(cluster.pods), ipaddress.IPv4Network(cluster.services)
+    if "," in cluster.load_balancers and not cluster.dual_stack:
+        raise CommandError("--load-balancers has an IPv6 network, which needs --dual-stack")
     if pods.overlaps(services):
         raise CommandError(f"--pod-network {pods} and --service-network {services} overlap")
     for flag, network in (("--pod-network", pods), ("--service-network", services)):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -11,6 +12,8 @@ import click
 from steer.errors import CommandError
 
 from host.commands.errors import explained
+from host.commands.setting_options import ipv6_address_option
+from host.plan.cluster_settings import ClusterSettings
 
 if TYPE_CHECKING:
     from host.membership.join_token import JoinToken
@@ -30,8 +33,11 @@ Examples:
 @click.option(
     "--address", metavar="IP", help="Address for the other machines.  [default: the address of the route to SERVER]"
 )
+@ipv6_address_option
 @click.pass_context
-def join(ctx: click.Context, server: str, token: str, name: str | None, address: str | None) -> None:
+def join(
+    ctx: click.Context, server: str, token: str, name: str | None, address: str | None, ipv6_address: str | None
+) -> None:
     """Add this machine to the cluster of SERVER, the address of a control plane (or several, separated by commas).
 
     TOKEN decides whether it becomes a node or also a control plane; "-" reads it from standard input. Nothing is
@@ -57,7 +63,7 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
             chosen.address,
             is_control_plane=parsed.encryption is not None,
             is_running=known is not None,
-            proxy_mode="auto",
+            cluster=ClusterSettings(),
         )
         progress, now = Progress(), datetime.now(UTC)
         with asyncio.Runner() as runner:
@@ -66,10 +72,11 @@ def join(ctx: click.Context, server: str, token: str, name: str | None, address:
                     joining.inquire(chosen.servers, parsed, chosen.name, now, is_known=known is not None)
                 )
             preflight.check_cluster_networks(chosen.address, invitation.cluster)
-            preflight.check_proxy_mode(invitation.cluster.proxy_mode)
+            preflight.check_settings(invitation.cluster, is_control_plane=bool(invitation.keys))
+            second = preflight.machine_address_ipv6(chosen.address, ipv6_address, invitation.cluster)
             if invitation.keys and known is None:
                 preflight.check_addons(chosen.address, invitation.addons)
-            joining.join(chosen, invitation, parsed, progress, runner, now)
+            joining.join(replace(chosen, address_ipv6=second), invitation, parsed, progress, runner, now)
         click.echo(f"\nThe node {chosen.name} is ready in the cluster {invitation.cluster.name!r}.")
         final = settings.read()
         if final is not None and final.is_control_plane:
@@ -88,7 +95,7 @@ def _settings(
     from host import addresses
     from host.commands.preflight import machine_address, machine_name
     from host.membership.join import check_repetition
-    from host.services.command_lines import APISERVER_PORT
+    from host.plan.command_lines import APISERVER_PORT
     from host.settings import MachineSettings
 
     if not all(servers):

@@ -6,18 +6,20 @@ import ipaddress
 import re
 import socket
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from steer.errors import CommandError
 from steersman.rules.nodes.reserved_names import is_reserved
 
-from host import requirements
+from host import addresses, requirements
 from host.addons import catalog
 from host.doctor import machine_checks
 from host.doctor.machine_checks import Needs
-from host.requirements import KERNEL_TRIALS, MODE_PROGRAMS, MODE_TRIALS, PROGRAMS, RequirementsMissing
+from host.plan.cluster_settings import ClusterSettings
+from host.requirements import KERNEL_TRIALS, RequirementsMissing
 from host.runtime import registries
-from host.settings import HOME, PKI, REGISTRIES, ClusterSettings
+from host.settings import HOME, PKI, REGISTRIES
 
 NODE_PORTS = {10250: "node agent", 10255: "node agent", 10249: "proxy", 10256: "proxy"}
 CONTROL_PORTS = {
@@ -65,6 +67,25 @@ def machine_address(text: str) -> str:
     return text
 
 
+def machine_address_ipv6(address: str, given: str | None, cluster: ClusterSettings) -> str:
+    """Return the IPv6 address of a machine with an IPv4 address; empty without dual stack.
+
+    Raises:
+        CommandError: the machine does not have the given one, or has none or several.
+    """
+    if not cluster.dual_stack:
+        if given:
+            raise CommandError("--ipv6-address is for clusters of steer init --dual-stack")
+        return ""
+    own = addresses.ipv6_beside(address)
+    with suppress(ValueError):
+        given = given and str(ipaddress.IPv6Address(given))
+    if given in own or (not given and len(own) == 1):
+        return given or own[0]
+    remedy = f"choose one of {', '.join(own)} with --ipv6-address" if own else "it has none, so add one"
+    raise CommandError(f"dual stack needs a fixed IPv6 address of the device that has {address}; {remedy}")
+
+
 def check_cluster_networks(address: str, cluster: ClusterSettings) -> None:
     """Raise CommandError if a cluster's own networks contain the address of a machine that joins."""
     for network in (cluster.pods, cluster.services):
@@ -82,7 +103,7 @@ def check_addons(address: str, addons: Sequence[str]) -> None:
 
 
 def check(
-    address: str, *, is_control_plane: bool, is_running: bool, proxy_mode: str, addons: Sequence[str] = ()
+    address: str, *, is_control_plane: bool, is_running: bool, cluster: ClusterSettings, addons: Sequence[str] = ()
 ) -> None:
     """Check all requirements.
 
@@ -90,7 +111,7 @@ def check(
         address: address that the services will listen at.
         is_control_plane: whether the machine gets a control plane.
         is_running: whether services of Steersman run here already, and so use their ports.
-        proxy_mode: how traffic to Services is forwarded.
+        cluster: settings of the cluster, as far as they are known.
         addons: names of addons that the machine will run.
 
     Raises:
@@ -102,21 +123,22 @@ def check(
         raise CommandError(f"files of another cluster are in {PKI} or {HOME}; steer reset deletes them")
     if REGISTRIES.exists():
         registries.read(REGISTRIES)
+    wanted = needs(cluster, is_control_plane=is_control_plane)
     if is_running:
-        machine_checks.require(needs(proxy_mode))
+        machine_checks.require(wanted)
         return
     ports = NODE_PORTS | (CONTROL_PORTS if is_control_plane else {})
-    machine_checks.require(replace(needs(proxy_mode), address=address, ports=ports), catalog.missing(addons, address))
+    machine_checks.require(replace(wanted, address=address, ports=ports), catalog.missing(addons, address))
 
 
-def check_proxy_mode(proxy_mode: str) -> None:
-    """Raise RequirementsMissing if a machine cannot run the proxy mode of the cluster that it joins."""
-    missing = requirements.missing_programs(MODE_PROGRAMS.get(proxy_mode, {}), {})
-    if missing := missing or requirements.failed_trials(MODE_TRIALS.get(proxy_mode, ())):
+def check_settings(cluster: ClusterSettings, *, is_control_plane: bool) -> None:
+    """Raise RequirementsMissing if a machine cannot run the settings of the cluster that it joins."""
+    missing = requirements.missing_programs(requirements.programs_for(cluster, is_control_plane=is_control_plane), {})
+    if missing := missing or requirements.failed_trials(requirements.trials_for(cluster)):
         raise RequirementsMissing(missing)
 
 
-def needs(proxy_mode: str) -> Needs:
+def needs(cluster: ClusterSettings, *, is_control_plane: bool) -> Needs:
     """Return the requirements of a machine of a cluster."""
-    trials = (*KERNEL_TRIALS, *MODE_TRIALS.get(proxy_mode, ()))
-    return Needs(PROGRAMS | MODE_PROGRAMS.get(proxy_mode, {}), trials, HOME)
+    programs = requirements.programs_for(cluster, is_control_plane=is_control_plane)
+    return Needs(programs, (*KERNEL_TRIALS, *requirements.trials_for(cluster)), HOME)

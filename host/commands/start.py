@@ -29,7 +29,7 @@ def _own_settings() -> MachineSettings:
 
 @click.command(epilog="\b\nExamples:\n  ./install.sh && steer restart      upgrade, in a newer checkout")
 def restart() -> None:
-    """Restart the services of this machine, to run the installed version.
+    """Restart the services of this machine, to run the installed version and apply changed settings.
 
     Pods keep running. With three control planes no request fails if one machine is upgraded after the other,
     control planes first. Minor versions may differ by one.

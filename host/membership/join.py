@@ -27,13 +27,13 @@ from component_base.certificates.certificate_requests import RequestRefusedError
 from host import self_hosting, settings, startup
 from host.addons import cluster as addons
 from host.errors import ClusterError
-from host.init import SETTINGS_KEY, SETTINGS_MAP
-from host.membership import discovery, shared_keys, shared_registries
+from host.membership import discovery, shared_keys, shared_registries, shared_settings
 from host.membership.join_token import JoinToken, point
 from host.membership.store_members import StoreMembers
+from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.runtime import registries
-from host.settings import PKI, REGISTRIES, ClusterSettings, MachineSettings
+from host.settings import PKI, REGISTRIES, MachineSettings
 from host.startup import StartFailed
 
 T = TypeVar("T")
@@ -140,11 +140,8 @@ async def _inquire(
                 f"a node named {name!r} already exists; choose another name with --name, "
                 f"or delete the old one first: steer delete node {name}"
             )
-        published = await api.configmaps.get(SETTINGS_MAP, namespace="kube-system")
-        try:
-            cluster = ClusterSettings.parse(published.data[SETTINGS_KEY])
-        except ValueError as error:
-            raise JoinRefused(f"the ConfigMap kube-system/{SETTINGS_MAP} of the cluster is invalid: {error}") from error
+        published = await api.configmaps.get(shared_settings.NAME, namespace=shared_settings.NAMESPACE)
+        cluster = shared_settings.parse(published)
         keys = await shared_keys.download(api, token.encryption) if token.encryption else {}
         shared = await shared_registries.read(api, shared_registries.SETTINGS)
         if shared and keys:
@@ -200,34 +197,55 @@ def join(
     settings.write(chosen)
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(PKI / "ca.crt", invitation.authority)
-    needs_registries = bool(invitation.registries) and not REGISTRIES.exists()
-    if not invitation.keys:
-        with progress.step("certificates"):
-            runner.run(_with_retries(lambda: _request_identities(chosen, token)))
-        if needs_registries:
-            runner.run(_with_retries(lambda: _write_registries(chosen, invitation.registries)))
-        startup.start(chosen, progress, runner)
+    if invitation.keys:
+        _install_keys(chosen, invitation, now)
+        chosen = _join_store(chosen, progress)
     else:
-        if needs_registries:
-            write_private(REGISTRIES, invitation.registries.encode())
-        for name, content in invitation.keys.items():
-            write_private(PKI / name, content)
-        startup.issue_certificates(chosen, now)
-        members = StoreMembers(chosen.apiservers, PKI)
-        with progress.step("joining the store"):
-            members.add(chosen.address)
-            # Learners last: the apiserver asks the first, and learners refuse requests.
-            started = sorted((each for each in members.all() if each.name), key=lambda each: each.is_learner)
-            known = {member.name: member.address for member in started}
-        others = tuple(address for address in known.values() if address != chosen.address)
-        chosen = replace(chosen, members={**known, chosen.name: chosen.address}, apiservers=others, is_joining=True)
-        startup.start(chosen, progress, runner)
-        with progress.step("votes in the store"):
-            members.wait_for(chosen.address)
-            members.promote()
+        _obtain_identities(chosen, invitation, token, progress, runner)
+    startup.start(chosen, progress, runner)
+    if chosen.is_control_plane:
+        _obtain_vote(chosen, progress)
     startup.wait_for_node(chosen, progress, runner)
     self_hosting.pivot(chosen, progress, runner)
     settings.write(replace(chosen, is_complete=True))
+
+
+def _obtain_identities(
+    chosen: MachineSettings, invitation: Invitation, token: JoinToken, progress: Progress, runner: asyncio.Runner
+) -> None:
+    """Let the cluster sign the identities of a node, and read the credentials of registries with them."""
+    with progress.step("certificates"):
+        runner.run(_with_retries(lambda: _request_identities(chosen, token)))
+    if invitation.registries and not REGISTRIES.exists():
+        runner.run(_with_retries(lambda: _write_registries(chosen, invitation.registries)))
+
+
+def _install_keys(chosen: MachineSettings, invitation: Invitation, now: datetime) -> None:
+    """Write the secrets that control planes share, and issue this machine's identities with them."""
+    if invitation.registries and not REGISTRIES.exists():
+        write_private(REGISTRIES, invitation.registries.encode())
+    for name, content in invitation.keys.items():
+        write_private(PKI / name, content)
+    startup.issue_certificates(chosen, now)
+
+
+def _join_store(chosen: MachineSettings, progress: Progress) -> MachineSettings:
+    """Add this machine to the store as a learner; return its settings with all members."""
+    members = StoreMembers(chosen.apiservers, PKI)
+    with progress.step("joining the store"):
+        members.add(chosen.address, has_one_learner=chosen.cluster.etcd)
+        # Learners last: the apiserver asks the first, and learners refuse requests.
+        started = sorted((each for each in members.all() if each.name), key=lambda each: each.is_learner)
+    known = {member.name: member.address for member in started}
+    others = tuple(address for address in known.values() if address != chosen.address)
+    return replace(chosen, members={**known, chosen.name: chosen.address}, apiservers=others, is_joining=True)
+
+
+def _obtain_vote(chosen: MachineSettings, progress: Progress) -> None:
+    members = StoreMembers(chosen.apiservers, PKI)
+    with progress.step("votes in the store"):
+        members.wait_for(chosen.address)
+        members.promote()
 
 
 async def _write_registries(chosen: MachineSettings, published: str) -> None:

@@ -26,6 +26,19 @@ metadata: {name: "steersman:join", namespace: kube-system}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "steersman:join"}
 subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:bootstrappers"}]
 ---
+# For `steer restart`, which applies changed settings.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: "steersman:cluster-settings", namespace: kube-system}
+rules:
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-settings], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: "steersman:cluster-settings", namespace: kube-system}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "steersman:cluster-settings"}
+subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}]
+---
 # The keys of the control planes are encrypted; the tokens of further control planes contain the key.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

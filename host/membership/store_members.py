@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from host.deadline import Deadline
 from host.membership.store_command import STEER_STORE, store_command
-from host.services.command_lines import STORE_PEER_PORT
+from host.plan.command_lines import STORE_PEER_PORT
 from host.subprocesses import CommandFailed, run
 
 PROMOTION_S = 60.0
@@ -97,9 +97,16 @@ class StoreMembers:
                     raise
                 time.sleep(RETRY_S)
 
-    def add(self, address: str) -> None:
-        """Add a learner. Idempotent. Raises CommandFailed."""
+    def add(self, address: str, *, has_one_learner: bool = False) -> None:
+        """Add a learner. Idempotent. Raises CommandFailed.
+
+        Args:
+            address: address of the member.
+            has_one_learner: the store takes one learner at most, as etcd does, so a waiting one gets its vote first.
+        """
         if address not in [member.address for member in self.all()]:
+            if has_one_learner:
+                self._promote(lambda found: [member for member in found if member.is_started_learner])
             self._store("add", "--learner", f"https://{address}:{STORE_PEER_PORT}")
 
     def remove(self, address: str) -> None:

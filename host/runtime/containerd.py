@@ -25,6 +25,7 @@ from steersman._base import atomic_file
 from steersman.server.pki import write_private
 
 from host.machine import Machine
+from host.plan.node import Runtime
 from host.runtime import archives, images
 from host.runtime.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, Registries, Tls
 from host.subprocesses import CommandFailed, run
@@ -99,6 +100,11 @@ def cni_directory(candidates: Sequence[Path] = CNI_DIRECTORIES) -> Path:
     """Return the first directory that has all CNI plugins that pods need; the first candidate if none has."""
     complete = (each for each in candidates if all(os.access(each / name, os.X_OK) for name in CNI_PLUGINS))
     return next(complete, candidates[0])
+
+
+def installed(node: Machine) -> Runtime:
+    """Return the runtime that a node on this machine uses."""
+    return Runtime(program(), cni_directory(), oci_runtime(has_own_cgroup_mounts=bool(node.namespace)))
 
 
 def may_lower_oom_score() -> bool:

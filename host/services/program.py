@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -36,8 +37,10 @@ class Program:
         return self.command[:2] == [sys.executable, "-m"]
 
     def words(self, log_level: str) -> list[str]:
-        """Return the command line with the log level, which Steersman's own services take."""
-        return [*self.command, f"--log-level={log_level}"] if self.is_own else self.command
+        """Return the command line with the log level for Steersman's own services, and the path for others."""
+        if self.is_own:
+            return [*self.command, f"--log-level={log_level}"]
+        return [shutil.which(self.command[0]) or self.command[0], *self.command[1:]]
 
     def nice_words(self, log_level: str) -> list[str]:
         """Return the command line with its niceness, for service managers that have no setting for it."""

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 from pathlib import Path
 
 from steersman.server import flags, logs
-from steersman.server.run import StartError, run
 
 EXAMPLES = """\
   python -m lab.cloud --lab /var/lib/steersman/lab/lab --socket /run/cloud.sock \\
@@ -24,25 +22,15 @@ def main() -> None:
     arguments = parser.parse_args()
     logs.configure("cloud-provider", level=arguments.log_level, fmt=arguments.log_format)
 
-    async def start(stop: asyncio.Event) -> None:
-        from steersman.cloud_provider import CALLERS, SERVICE, handler
-        from steersman.server.grpc_server import GrpcServer
+    from steersman.controller.informer import Informer
 
-        from lab.cloud.provider import LabCloud
-        from lab.layout import Lab
+    from host.load_balancers import serve
+    from lab.cloud.provider import LabCloud
+    from lab.layout import Lab
 
-        tls = flags.serving_tls(arguments)
-        if tls is None:
-            raise StartError("--tls-cert-file, --tls-private-key-file and --client-ca-file are required")
-        provider = LabCloud(Lab(arguments.lab.name, base=arguments.lab.parent))
-        server = GrpcServer([handler(provider)], services=[SERVICE], callers=CALLERS)
-        server.listen(f"unix:{arguments.socket}", tls)
-        await server.start()
-        await server.set_serving(True)
-        await stop.wait()
-        await server.stop(0.2)
-
-    run(start)
+    lab = Lab(arguments.lab.name, base=arguments.lab.parent)
+    config = lab.pki / "cloud-controllers.config"
+    serve(arguments, f"unix:{arguments.socket}", config, lambda api: LabCloud(lab, Informer(api.services)))
 
 
 if __name__ == "__main__":

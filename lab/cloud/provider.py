@@ -16,11 +16,8 @@ from steersman.cloud.v1.cloud_provider_pb2 import (
     INSTANCE_STATE_RUNNING,
     INSTANCE_STATE_SHUT_DOWN,
     CreateRouteRequest,
-    DeleteLoadBalancerRequest,
-    DeleteLoadBalancerResponse,
     DeleteRouteRequest,
     DeleteRouteResponse,
-    EnsureLoadBalancerRequest,
     GetInstanceRequest,
     GetVolumeRequest,
     Instance,
@@ -30,18 +27,17 @@ from steersman.cloud.v1.cloud_provider_pb2 import (
     Route,
     Volume,
 )
-from steersman.cloud_provider import CloudProvider
-from steersman.core.v1.service_pb2 import LoadBalancerStatus
-from steersman.rules.services.ip_families import IPV4, IPV6
+from steersman.controller.informer import Informer
+from steersman.core.v1.service_pb2 import Service
 from typing_extensions import override
 
-from host.load_balancers import Address, Network, PoolExhausted
+from host.load_balancers import Address, LoadBalancerAddresses, Network
 from host.machine import Machine
+from host.plan.cluster_settings import PODS, PODS_IPV6
 from lab import state_file
 from lab.cloud import routes
-from lab.cloud.address_pool import AddressPool
 from lab.cloud.routes import POD_ROUTES
-from lab.layout import BALANCER_NETWORK, BALANCER_NETWORK_IPV6, CLUSTER_CIDR, CLUSTER_CIDR_IPV6, Lab, address_ipv6
+from lab.layout import BALANCER_NETWORK, BALANCER_NETWORK_IPV6, Lab, address_ipv6
 from lab.machines import power
 
 REGION = "lab"
@@ -49,18 +45,17 @@ VOLUME_DRIVER = "volumes.lab.steersman"
 _VOLUME_NAME = re.compile(r"[a-z0-9](?:[-.a-z0-9]{0,61}[a-z0-9])?")
 
 
-class LabCloud(CloudProvider):
+class LabCloud(LoadBalancerAddresses):
     """Provides the machines of a lab.
 
     With one control plane it runs in the network namespace of the fabric, where its routes connect the pods' networks
     to the load balancers. With several, those of the provider at work apply to its own machine only.
     """
 
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Lab, services: Informer[Service]) -> None:
         """Provide the machines of a lab, of which only the name and the folder count: nodes may be added later."""
+        super().__init__(services, (BALANCER_NETWORK, BALANCER_NETWORK_IPV6))
         self._lab = lab
-        ipv4, ipv6 = lab.balancer_pools
-        self._pools = {IPV4: AddressPool(BALANCER_NETWORK, ipv4), IPV6: AddressPool(BALANCER_NETWORK_IPV6, ipv6)}
         self._changing = asyncio.Lock()
 
     def _nodes(self) -> list[Machine]:
@@ -119,28 +114,6 @@ class LabCloud(CloudProvider):
         return DeleteRouteResponse()
 
     @override
-    async def ensure_load_balancer(self, request: EnsureLoadBalancerRequest) -> LoadBalancerStatus:
-        if not request.name:
-            raise errors.Invalid("name: required")
-        spec, status = request.service.spec, LoadBalancerStatus()
-        families = list(spec.ip_families) or [IPV4]
-        try:
-            for family, pool in self._pools.items():
-                if family not in families:
-                    pool.release(request.name)
-            for family in families:
-                status.ingress.add(ip=str(self._pools[family].take(request.name, spec.load_balancer_ip)))
-        except PoolExhausted as error:
-            raise errors.Exhausted(str(error)) from error
-        return status
-
-    @override
-    async def delete_load_balancer(self, request: DeleteLoadBalancerRequest) -> DeleteLoadBalancerResponse:
-        for pool in self._pools.values():
-            pool.release(request.name)
-        return DeleteLoadBalancerResponse()
-
-    @override
     async def get_volume(self, request: GetVolumeRequest) -> Volume:
         if request.driver != VOLUME_DRIVER:
             raise errors.NotFound(f"the lab has no volumes of the driver {request.driver!r}, only of {VOLUME_DRIVER}")
@@ -159,7 +132,7 @@ def _pod_range(text: str) -> Network:
         found = ip_network(text)
     except ValueError as error:
         raise errors.Invalid(f"destination_cidr: {error}") from error
-    whole = CLUSTER_CIDR if found.version == 4 else CLUSTER_CIDR_IPV6
+    whole = PODS if found.version == 4 else PODS_IPV6
     if not found.subnet_of(ip_network(whole)):  # type: ignore[arg-type]
         raise errors.Invalid(f"destination_cidr: {found} is not part of {whole}")
     return found

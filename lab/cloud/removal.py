@@ -14,12 +14,10 @@ from steersman.core.v1 import Node, Service
 from steersman.rules.nodes.cloud import LOAD_BALANCER_FINALIZER, NO_ROUTE, SHUT_DOWN
 from steersman.rules.tolerations import UNINITIALIZED
 
-from lab.layout import Lab
-
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 
 
-async def remove_cloud(api: Api, lab: Lab) -> None:
+async def remove_cloud(api: Api) -> None:
     """Delete the load balancers of a lab, and the taints and conditions that wait for its cloud. Idempotent.
 
     Raises:
@@ -32,8 +30,6 @@ async def remove_cloud(api: Api, lab: Lab) -> None:
                 name, namespace = service.metadata.name, service.metadata.namespace
                 service = await api.services.modify(name, _clear_addresses, namespace=namespace, status=True)
                 await finalizers.remove(api.services, service, LOAD_BALANCER_FINALIZER)
-    for path in lab.balancer_pools:
-        path.unlink(missing_ok=True)
     for node in await api.nodes.list():
         with suppress(errors.NotFound):
             if any(taint.key in (SHUT_DOWN, UNINITIALIZED) for taint in node.spec.taints):

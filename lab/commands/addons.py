@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -14,13 +13,14 @@ from steer.errors import CommandError
 from host.commands.admin import config_path
 from host.commands.errors import explained
 from lab.commands.cluster import existing
-from lab.commands.target import Form, is_local, is_virtual, target_option
+from lab.commands.lab import continue_on_control_plane
+from lab.commands.target import Form, is_local, target_option
 
 if TYPE_CHECKING:
     from host.addons.catalog import Addon
+    from host.plan.cluster_settings import ClusterSettings
     from host.progress import Progress
     from lab.layout import Lab
-    from lab.state_file import LabSettings
 
 
 @click.group()
@@ -41,20 +41,21 @@ def list_(ctx: click.Context, name: str) -> None:
     """List the addons with their states."""
     from steer.output import printers
 
-    from host.addons.catalog import ADDONS
+    from host.addons.catalog import ADDONS, BUILT_IN
     from host.commands.addons import read_states
 
     with explained():
-        _continue_inside(ctx, name, "list")
+        continue_on_control_plane(ctx, name, "addons", "list")
         states = None if is_local(name) else read_states()
         if states is None:
             lab, settings = existing(name)
             states = {each: _state(lab, ADDONS[each], settings) for each in settings.addons if each in ADDONS}
         rows = [[addon.name, states.get(addon.name, "disabled"), addon.summary] for addon in ADDONS.values()]
+        rows += [[each, "always", summary] for each, summary in BUILT_IN.items()]
         click.echo(printers.format_table(["NAME", "STATE", "DESCRIPTION"], rows))
 
 
-def _state(lab: Lab, addon: Addon, settings: LabSettings) -> str:
+def _state(lab: Lab, addon: Addon, settings: ClusterSettings) -> str:
     """Return the state of an addon: that of its worst service."""
     from host.services import supervisor
     from lab.addons import settings_of
@@ -87,7 +88,7 @@ def enable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
 
     with explained():
         catalog.check_names(names)
-        _continue_inside(ctx, name, "enable", *names)
+        continue_on_control_plane(ctx, name, "addons", "enable", *names)
         _apply(ctx, name, enabled=names)
 
 
@@ -101,18 +102,8 @@ def disable(ctx: click.Context, names: tuple[str, ...], name: str) -> None:
 
     with explained():
         catalog.check_names(names)
-        _continue_inside(ctx, name, "disable", *names)
+        continue_on_control_plane(ctx, name, "addons", "disable", *names)
         _apply(ctx, name, disabled=names)
-
-
-def _continue_inside(ctx: click.Context, name: str, *words: str) -> None:
-    """Replace this process by the same command on a control plane, if the lab has virtual machines."""
-    from lab.commands.lab import virtual_driver
-
-    driver = virtual_driver(ctx, name) if is_virtual(name) else None
-    if driver is not None:
-        command = driver.steer_command("addons", *words)
-        os.execvp(command[0], command)
 
 
 def check_packages(names: Sequence[str]) -> None:
@@ -124,7 +115,9 @@ def check_packages(names: Sequence[str]) -> None:
         raise RequirementsMissing(missing)
 
 
-def write_objects(lab: Lab, before: LabSettings, now: LabSettings, progress: Progress, runner: asyncio.Runner) -> None:
+def write_objects(
+    lab: Lab, before: ClusterSettings, now: ClusterSettings, progress: Progress, runner: asyncio.Runner
+) -> None:
     """Write the objects of the enabled addons to a running cluster, and delete those of the others."""
     from lab import addons
 

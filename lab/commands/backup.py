@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 
 import click
@@ -19,12 +20,10 @@ from lab.commands.target import Form, is_local, target_option
 
 @contextmanager
 def _explained() -> Iterator[None]:
-    from host.archive import BackupError
-
     with explained():
         try:
             yield
-        except (BackupError, OSError) as error:
+        except OSError as error:
             raise CommandError(str(error)) from error
 
 
@@ -37,19 +36,26 @@ def backup(file: Path, name: str) -> None:
     It saves the local cluster, or the cluster of several machines of which this computer is a control plane. The
     cluster keeps running. FILE contains its keys, so keep it safe. Volumes and images are not saved.
     """
-    from host.commands.backup import save_cluster
+    from host import backup as machine_backup
+    from host import settings
     from host.progress import Progress
-    from lab import backup as backups
+    from lab import backup as lab_backup
     from lab import state_file
 
-    with _explained():
-        if not is_local(name) and save_cluster(file):
-            return
-        lab, settings = existing(name)
-        if settings.etcd:
+    with _explained(), ExitStack() as locks:
+        machine = None if is_local(name) else settings.read()
+        if machine is None:
+            lab, cluster = existing(name)
+            locks.enter_context(state_file.locked(lab))
+            save = partial(lab_backup.save, lab)
+        elif machine.is_control_plane:
+            cluster, name, save = machine.cluster, machine.cluster.name, partial(machine_backup.save, machine)
+        else:
+            raise CommandError("this machine is not a control plane; run steer backup on one")
+        if cluster.etcd:
             raise CommandError(f"the cluster {name!r} uses etcd; save that with etcdctl snapshot save")
-        with state_file.locked(lab), Progress().step(f"saving the cluster {name!r}, and reading the backup"):
-            size = backups.save(lab, file)
+        with Progress().step(f"saving the cluster {name!r}, and reading the backup"):
+            size = save(file)
         click.echo(f"{file}: {size} bytes")
 
 

@@ -1,50 +1,38 @@
-"""`steer certificates`: show and renew the certificates of a local cluster."""
+"""`steer certificates`."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import click
-from steer.errors import CommandError
 
 from host.commands.errors import explained
 from lab.commands.cluster import existing
-from lab.commands.target import target_option
+from lab.commands.lab import continue_on_control_plane
+from lab.commands.target import Form, is_local, target_option
 
 if TYPE_CHECKING:
-    from lab.layout import Lab
+    from component_base.certificates.renewal import CertificateFile
 
 
 @click.group()
 def certificates() -> None:
-    """Show and renew the certificates of a cluster's machines.
+    """Show and renew the certificates of a local cluster's machines, or of this machine in a larger one.
 
     Certificates are renewed automatically after two thirds of their lifetime, without restarts.
     """
 
 
 @certificates.command("list", epilog="\b\nExamples:\n  steer certificates list")
-@target_option()
-def list_certificates(name: str) -> None:
+@target_option(Form.VIRTUAL, Form.INSTALLED)
+@click.pass_context
+def list_certificates(ctx: click.Context, name: str) -> None:
     """List all certificates with their subjects, expiry and renewal times."""
-    from steer.output import printers
-
-    from lab.certificates import files
+    from host.commands.certificates import show
 
     with explained():
-        lab, _ = existing(name)
-        rows = [
-            [
-                _short(lab, str(file.path)),
-                file.user,
-                f"{file.expiry_time:%Y-%m-%d}",
-                f"{(file.expiry_time - datetime.now(UTC)).days}d",
-                f"{file.renewal_time:%Y-%m-%d}",
-            ]
-            for file in files(lab)
-        ]
-    click.echo(printers.format_table(["FILE", "NAME", "EXPIRES", "LEFT", "RENEWAL"], rows))
+        continue_on_control_plane(ctx, name, "certificates", "list")
+        show(_files(name))
 
 
 @certificates.command(
@@ -55,26 +43,25 @@ Examples:
 """
 )
 @click.argument("chosen", metavar="[FILE]...", nargs=-1)
-@target_option()
-def renew(chosen: tuple[str, ...], name: str) -> None:
+@target_option(Form.VIRTUAL, Form.INSTALLED)
+@click.pass_context
+def renew(ctx: click.Context, chosen: tuple[str, ...], name: str) -> None:
     """Renew certificates now. Services reload them without a restart.
 
     CAs are renewed only if named. They keep their keys, so the certificates that they issued stay valid.
     """
-    from component_base.certificates import renewal
-    from lab.certificates import files
+    from host.commands.certificates import renew as renew_files
 
     with explained():
-        lab, _ = existing(name)
-        known = {_short(lab, str(file.path)): file for file in files(lab)}
-        unknown = [each for each in chosen if each not in known]
-        if unknown:
-            raise CommandError(f"unknown certificate {unknown[0]!r}; see: steer certificates list")
-        for short, file in known.items():
-            if short in chosen or (not chosen and not file.is_authority):
-                renewal.renew(file, datetime.now(UTC))
-                click.echo(f"{short} renewed")
+        continue_on_control_plane(ctx, name, "certificates", "renew", "--", *chosen)
+        renew_files(_files(name), chosen)
 
 
-def _short(lab: Lab, path: str) -> str:
-    return path.removeprefix(f"{lab.home}/")
+def _files(name: str) -> dict[str, CertificateFile]:
+    from host import settings
+    from host.commands.certificates import read
+
+    if not is_local(name) and settings.read() is not None:
+        return read(settings.FOLDER, [settings.PKI])
+    lab, _ = existing(name)
+    return read(lab.home, [lab.pki, *(node.pki for node in lab.nodes)])

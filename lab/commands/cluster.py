@@ -17,6 +17,8 @@ from steer.errors import CommandError
 
 from host.commands.admin import config_path
 from host.commands.errors import explained
+from host.commands.setting_options import given, setting_options
+from host.plan.cluster_settings import UP, ClusterSettings
 from lab.commands.target import NAME, Form, is_local, target_option
 
 if TYPE_CHECKING:
@@ -24,7 +26,6 @@ if TYPE_CHECKING:
     from lab.drivers.driver import Driver
     from lab.drivers.netns import NetnsDriver
     from lab.layout import Lab
-    from lab.state_file import LabSettings
 
 NODES = 3
 
@@ -53,104 +54,20 @@ Examples:
     help="Machines with a control plane: 1, 3 or 5. Three tolerate the failure of one.  [default: 1]",
 )
 @click.option("--demo", is_flag=True, help="Apply examples/web.yaml and show its responses.")
-@click.option(
-    "--node-grace-period",
-    type=float,
-    metavar="S",
-    help="Seconds without a heartbeat until a node is unreachable.  [default: 40, 200 if patient, or as before]",
-)
-@click.option(
-    "--log-level",
-    type=click.Choice(["debug", "info", "warning", "error"]),
-    help="Log level of the services.  [default: info, or as before]",
-)
-@click.option(
-    "--store",
-    type=click.Choice(["steersman", "etcd"]),
-    help="The store: Steersman's, or etcd (package etcd-server). A running cluster moves with all objects.  "
-    "[default: steersman, or as before]",
-)
-@click.option(
-    "--offline/--online",
-    default=None,
-    help="Whether nodes and pods can reach registries and the internet.  [default: online, or as before]",
-)
-@click.option(
-    "--cloud/--no-cloud",
-    default=None,
-    help="Whether Services get load balancers, and pods of stopped nodes move at once.  [default: cloud, or as before]",
-)
-@click.option(
-    "--dual-stack",
-    is_flag=True,
-    default=None,
-    help="Give nodes, pods and Services IPv6 addresses as well.",
-)
-@click.option(
-    "--proxy-mode",
-    type=click.Choice(["auto", "iptables", "ipvs", "nftables", "userspace"]),
-    help="How nodes forward traffic to Services.  [default: auto, or as before]",
-)
-@click.option(
-    "--registry-port",
-    type=click.IntRange(0, 65535),
-    metavar="PORT",
-    help="Port on localhost of the cluster's registry, which also caches the images that nodes pull; 0: none.  "
-    "[default: from 5000 when online, or as before]",
-)
-@click.option(
-    "--registries",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    metavar="FILE",
-    help="Mirrors, credentials and TLS settings of registries, as in k3s' registries.yaml.  [default: as before]",
-)
-@click.option(
-    "--listen",
-    metavar="ADDRESS[:PORT]",
-    help="Address of this machine at which other computers reach the cluster; off: none.  [default: off, or as before]",
-)
-@click.option(
-    "--log-export-url",
-    metavar="URL",
-    help="Collector that gets all container logs by OTLP over gRPC, such as http://192.168.1.5:4317; off: none.  "
-    "[default: off, or as before]",
-)
-@click.option(
-    "--addons",
-    metavar="NAME,...",
-    help="Addons to enable, of those that steer addons list shows, such as ingress; none: no addon.  "
-    "[default: none, or as before]",
-)
-@click.option(
-    "--patient/--no-patient",
-    default=None,
-    help="For slow machines: longer leases, elections and heartbeats. Failures are noticed later.  "
-    "[default: not patient, or as before]",
-)
+@setting_options(UP)
 @click.option("--fresh", is_flag=True, help="Delete an existing cluster with all of its data first.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @click.pass_context
 def up(
     ctx: click.Context,
+    /,
     name: str,
     nodes: int | None,
     control_planes: int | None,
     demo: bool,
-    node_grace_period: float | None,
-    log_level: str | None,
-    store: str | None,
-    offline: bool | None,
-    cloud: bool | None,
-    dual_stack: bool | None,
-    proxy_mode: str | None,
-    registry_port: int | None,
-    registries: Path | None,
-    listen: str | None,
-    log_export_url: str | None,
-    addons: str | None,
     fresh: bool,
     yes: bool,
-    patient: bool | None = None,
+    **values: object,
 ) -> None:
     """Start a cluster on this machine. Each node has its own network namespace.
 
@@ -162,12 +79,11 @@ def up(
 
     from host.commands.admin import explain_sudo
     from host.progress import Progress
-    from lab import gateway, preflight, registry, state_file
+    from lab import preflight, registry, state_file
     from lab.commands.addons import write_objects
     from lab.down import take_down
     from lab.drivers import virtual
     from lab.layout import Lab
-    from lab.state_file import LabSettings
     from lab.up import bring_up
 
     with explained():
@@ -178,22 +94,7 @@ def up(
         if other := virtual.recorded(name):
             raise CommandError(f"the lab {name!r} has the driver {other.driver}; steer lab up {name} starts it")
         known = None if fresh else state_file.read(Lab(name))
-        given = {
-            "node_grace_s": _node_grace_s(node_grace_period, patient, known[1] if known else LabSettings()),
-            "patient": patient,
-            "log_level": log_level,
-            "etcd": None if store is None else store == "etcd",
-            "offline": offline,
-            "cloud": cloud,
-            "dual_stack": dual_stack,
-            "proxy_mode": proxy_mode,
-            "registry_port": registry_port,
-            "registries": None if registries is None else _checked(registries),
-            "listen": None if listen is None else gateway.parse(listen),
-            "log_export_url": "" if log_export_url == "off" else log_export_url,
-            "addons": None if addons is None else _addons(addons),
-        }
-        changed = {key: value for key, value in given.items() if value is not None}
+        changed = _checked(given(values))
         lab, settings = _wanted(name, nodes, control_planes, known, changed)
         preflight.check(settings)
         if fresh and state_file.has_remains(lab):
@@ -209,7 +110,7 @@ def up(
                 if known is not None and known[1].etcd != settings.etcd:
                     _move_store(known[0], known[1], settings, progress)
                 changes = bring_up(lab, settings, config, progress, runner)
-                before = LabSettings() if known is None else known[1]
+                before = ClusterSettings() if known is None else known[1]
                 if before.addons != settings.addons or changes.is_upgrade:
                     write_objects(lab, before, settings, progress, runner)
                 if known is not None and not settings.cloud:
@@ -244,20 +145,10 @@ async def _remove_cloud(lab: Lab) -> None:
 
     async with connect(certificates.admin_context(lab)) as api:
         api.wait_for_server = True
-        await remove_cloud(api, lab)
+        await remove_cloud(api)
 
 
-def _node_grace_s(given_s: float | None, patient: bool | None, before: LabSettings) -> float | None:
-    """Return the nodes' new grace period, which follows --patient unless it was chosen; None: it stays."""
-    from host.services.command_lines import NODE_GRACE_S, PATIENT_NODE_GRACE_S
-
-    defaults = {False: NODE_GRACE_S, True: PATIENT_NODE_GRACE_S}
-    if given_s is None and patient is not None and before.node_grace_s == defaults[before.patient]:
-        return defaults[patient]
-    return given_s
-
-
-def _move_store(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: Progress) -> None:
+def _move_store(lab: Lab, settings: ClusterSettings, wanted: ClusterSettings, progress: Progress) -> None:
     from host.services import supervisor
     from lab import first_release, store_move
 
@@ -267,28 +158,27 @@ def _move_store(lab: Lab, settings: LabSettings, wanted: LabSettings, progress: 
     store_move.move(lab, settings, wanted, progress)
 
 
-def _addons(names: str) -> tuple[str, ...]:
-    """Return the addons in the flag, which must exist and be installed."""
+def _checked(values: dict[str, Any]) -> dict[str, Any]:
+    """Return the values of flags after the checks that look at this computer, with the text of `--registries`."""
     from host.addons import catalog
+    from host.runtime import registries
+    from lab import gateway
     from lab.commands.addons import check_packages
 
-    given = () if names == "none" else tuple(sorted({each.strip() for each in names.split(",")}))
-    catalog.check_names(given)
-    check_packages(given)
-    return given
-
-
-def _checked(path: Path) -> str:
-    """Return the content of a `registries.yaml`, which must be valid."""
-    from host.runtime import registries
-
-    registries.read(path)
-    return path.read_text()
+    catalog.check_names(values.get("addons", ()))
+    check_packages(values.get("addons", ()))
+    if "listen" in values:
+        values["listen"] = gateway.parse(values["listen"])
+    if "registries" in values:
+        file = click.Path(exists=True, dir_okay=False).convert(values["registries"], None, None)
+        registries.read(Path(str(file)))
+        values["registries"] = Path(str(file)).read_text()
+    return values
 
 
 def _warn_of_failures(lab: Lab) -> None:
     """Name the services without which the cluster is up, but not whole."""
-    from lab.up import failing_services
+    from lab.machines.readiness import failing_services
 
     for service in failing_services(lab):
         click.echo(f"warning: a service fails: {service}", err=True)
@@ -298,17 +188,16 @@ def _wanted(
     name: str,
     nodes: int | None,
     control_planes: int | None,
-    known: tuple[Lab, LabSettings] | None,
-    given: Mapping[str, Any],
-) -> tuple[Lab, LabSettings]:
+    known: tuple[Lab, ClusterSettings] | None,
+    values: Mapping[str, object],
+) -> tuple[Lab, ClusterSettings]:
     """Return the lab and its settings: the recorded ones, changed by the flags."""
     from lab.layout import Lab
-    from lab.state_file import LabSettings
 
     if known is None:
-        return Lab(name, nodes or NODES, control_planes=control_planes or 1), replace(LabSettings(), **given)
+        return Lab(name, nodes or NODES, control_planes=control_planes or 1), ClusterSettings().changed(values)
     lab, settings = known
-    wanted = replace(settings, **given)
+    wanted = settings.changed(values)
     fixed = ""
     if wanted.dual_stack != settings.dual_stack:
         fixed = "has IPv4 alone"
@@ -332,12 +221,8 @@ def _demo(lab: Lab, progress: Progress, runner: asyncio.Runner) -> None:
     from steer.output import printers
     from steersman import kinds
 
-    from host.progress import Progress
     from lab.commands import demo
-    from lab.layout import Lab
 
-    assert isinstance(lab, Lab)
-    assert isinstance(progress, Progress)
     with progress.step("applying examples/web.yaml, waiting for its pods"):
         example = runner.run(demo.apply(lab))
     now = datetime.now(UTC)
@@ -435,7 +320,7 @@ def driver_of(ctx: click.Context, name: str) -> NetnsDriver:
     return NetnsDriver(*existing(name), config_path(ctx), Progress())
 
 
-def existing(name: str) -> tuple[Lab, LabSettings]:
+def existing(name: str) -> tuple[Lab, ClusterSettings]:
     """Return the cluster of a name.
 
     Raises:

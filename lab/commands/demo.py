@@ -16,7 +16,7 @@ from host.subprocesses import CommandFailed, run
 from lab import network
 from lab.certificates import admin_context
 from lab.layout import Lab
-from lab.up import LabFailed
+from lab.machines.readiness import LabFailed
 
 MANIFEST = Path(__file__).resolve().parent.parent.parent / "examples" / "web.yaml"
 READY_DEADLINE_S = 60.0

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from host.doctor.cluster_checks import Report
     from host.doctor.finding import Finding
     from host.doctor.machine_checks import Needs
+    from host.plan.cluster_settings import ClusterSettings
     from host.settings import MachineSettings
     from lab.layout import Lab
-    from lab.state_file import LabSettings
 
 
 @click.command(
@@ -89,8 +89,8 @@ def _local_findings(machine: MachineSettings | None, context: Context | None) ->
     """Check this machine for its part in the cluster; a mere client has none."""
     from host import settings
     from host.doctor.finding import Finding
+    from host.plan.cluster_settings import ClusterSettings
     from lab import preflight
-    from lab.state_file import LabSettings
 
     if os.geteuid() != 0:
         if context is None or os.path.exists(settings.FILE):  # noqa: PTH110 (no error without permission)
@@ -98,7 +98,7 @@ def _local_findings(machine: MachineSettings | None, context: Context | None) ->
     elif machine is not None:
         yield from _machine_findings(machine)
     elif context is None:
-        yield from _requirement_findings(preflight.needs(LabSettings(offline=True)))
+        yield from _requirement_findings(preflight.needs(ClusterSettings(offline=True)))
     elif (lab := _lab_of(context)) is not None:
         yield from _lab_findings(*lab)
 
@@ -116,7 +116,7 @@ def _machine_findings(machine: MachineSettings) -> Iterator[Finding]:
     from host.doctor import installation
     from host.settings import HOME, PKI
 
-    yield from _requirement_findings(preflight.needs(machine.cluster.proxy_mode))
+    yield from _requirement_findings(preflight.needs(machine.cluster, is_control_plane=machine.is_control_plane))
     yield installation.check_address(machine)
     command = "steer start" if machine.is_complete else "repeating steer init or steer join"
     yield installation.check_services({machine.name: startup.service_manager(machine)}, command)
@@ -125,7 +125,7 @@ def _machine_findings(machine: MachineSettings) -> Iterator[Finding]:
         yield installation.check_sync(HOME, is_patient=machine.cluster.patient)
 
 
-def _lab_of(context: Context) -> tuple[Lab, LabSettings] | None:
+def _lab_of(context: Context) -> tuple[Lab, ClusterSettings] | None:
     """Return the lab on this machine that a context belongs to."""
     from lab import layout, state_file
 
@@ -133,7 +133,7 @@ def _lab_of(context: Context) -> tuple[Lab, LabSettings] | None:
     return known if known is not None and known[0].sockets("apiserver") == context.server else None
 
 
-def _lab_findings(lab: Lab, settings: LabSettings) -> Iterator[Finding]:
+def _lab_findings(lab: Lab, settings: ClusterSettings) -> Iterator[Finding]:
     from host.doctor import installation
     from host.services.supervisor import Supervisor
     from lab import preflight

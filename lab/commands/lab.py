@@ -13,6 +13,7 @@ from steer.errors import CommandError
 from host.commands.admin import config_path
 from host.commands.errors import explained
 from lab.commands.cluster import warning_of_lost_pods
+from lab.commands.target import is_virtual
 
 if TYPE_CHECKING:
     from lab.drivers.description import Description
@@ -197,6 +198,14 @@ def up(
         if offline is not None:
             words.append("--offline" if offline else "--online")
         cluster.up.main(words, "steer up", standalone_mode=False, obj=ctx.find_root().obj)
+
+
+def continue_on_control_plane(ctx: click.Context, name: str, *words: str) -> None:
+    """Replace this process by a command of `steer` on a control plane, if the lab has virtual machines."""
+    driver = virtual_driver(ctx, name) if is_virtual(name) else None
+    if driver is not None:
+        command = driver.steer_command(*words)
+        os.execvp(command[0], command)
 
 
 def _say_changes(ctx: click.Context, name: str, machines: list[str], verb: str) -> None:

@@ -7,11 +7,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from steersman import config
-from steersman.config import Context
 
-from component_base.certificates import renewal
 from host import certificates
-from lab.layout import SERVICE_CIDR
+from host.plan import identities
+from host.plan.cluster_settings import ClusterSettings
 
 CLUSTER = "compose"
 
@@ -24,30 +23,12 @@ def main() -> None:
     parser.add_argument("--hosts", required=True, metavar="NAME,...", help="names of all containers with a server")
     parser.add_argument("--nodes", required=True, metavar="NAME,...", help="names of the nodes")
     given = parser.parse_args()
-    folder, now = given.folder, datetime.now(UTC)
-    # Services can only renew certificates that have not expired. Nodes renew theirs when they start.
-    renewal.renew_due(folder, now)
-    authorities = certificates.shared_keys(folder, f"steersman-{CLUSTER}", now)
-    certificates.issue(folder, certificates.control_identities(given.hosts.split(","), SERVICE_CIDR), authorities, now)
-    for name in ("scheduler", "controllers", "cloud-controllers", "kube-api"):
-        certificates.configure(folder, name, CLUSTER, given.apiservers, folder / "ca.crt")
-    for node in given.nodes.split(","):
-        place = folder / node
-        place.mkdir(mode=0o700, exist_ok=True)
-        certificates.issue(place, certificates.node_identities(node, []), authorities, now)
-        for name in ("nodeagent", "netproxy", "dns"):
-            certificates.configure(place, name, CLUSTER, given.apiservers, folder / "ca.crt")
-    identity = folder / "admin.pem"
-    context = Context(
-        name=CLUSTER,
-        server=given.apiservers,
-        server_name="apiserver",
-        authority=folder / "ca.crt",
-        certificate=identity,
-        key=identity,
-        scheduler="scheduler:10259",
-    )
-    config.save(folder / "admin.config", context)
+    folder = given.folder
+    control = identities.of_control_plane(ClusterSettings(), given.hosts.split(","))
+    nodes = {folder / node: identities.of_node(node, []) for node in given.nodes.split(",")}
+    certificates.ensure_all({folder: control, **nodes}, CLUSTER, given.apiservers, datetime.now(UTC))
+    admin = certificates.client_context(folder, "admin", CLUSTER, given.apiservers, "scheduler:10259")
+    config.save(folder / "admin.config", admin)
 
 
 if __name__ == "__main__":

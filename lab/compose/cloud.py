@@ -6,7 +6,7 @@ container runs, so its pods move at once when that has ended.
 
 from __future__ import annotations
 
-import asyncio
+import argparse
 from collections.abc import Mapping
 from ipaddress import ip_network
 from pathlib import Path
@@ -15,36 +15,30 @@ from steersman import errors
 from steersman.cloud.v1.cloud_provider_pb2 import (
     INSTANCE_STATE_RUNNING,
     INSTANCE_STATE_SHUT_DOWN,
-    DeleteLoadBalancerRequest,
-    DeleteLoadBalancerResponse,
-    EnsureLoadBalancerRequest,
     GetInstanceRequest,
     Instance,
 )
-from steersman.cloud_provider import CALLERS, SERVICE, CloudProvider, handler
-from steersman.core.v1.service_pb2 import LoadBalancerStatus
+from steersman.controller.informer import Informer
+from steersman.core.v1.service_pb2 import Service
 from steersman.server import flags, logs
-from steersman.server.run import StartError, run
 from typing_extensions import override
 
-from host.load_balancers import PoolExhausted
-from lab.cloud.address_pool import AddressPool
+from host.load_balancers import LoadBalancerAddresses, Network, serve
 from lab.machines import power
 
 EXAMPLES = """\
   python -m lab.compose.cloud --nodes n1,n2 --certificates /etc/steersman --load-balancers 172.30.0.128/25 \\
-      --data-dir /var/lib/steersman --tls-cert-file cloud-provider.pem --tls-private-key-file cloud-provider.pem \\
-      --client-ca-file ca.crt
+      --tls-cert-file cloud-provider.pem --tls-private-key-file cloud-provider.pem --client-ca-file ca.crt
 """
 
 
-class ContainerCloud(CloudProvider):
+class ContainerCloud(LoadBalancerAddresses):
     """Provides the containers of a cluster."""
 
-    def __init__(self, nodes: Mapping[str, Path], pool: AddressPool) -> None:
-        """Provide nodes, each with the file of its lock, and load balancers with addresses of a pool."""
+    def __init__(self, nodes: Mapping[str, Path], services: Informer[Service], network: Network) -> None:
+        """Provide nodes, each with the file of its lock, and load balancers with addresses of a network."""
+        super().__init__(services, [network])
         self._nodes = nodes
-        self._pool = pool
 
     @override
     async def get_instance(self, request: GetInstanceRequest) -> Instance:
@@ -57,21 +51,6 @@ class ContainerCloud(CloudProvider):
             made.state = INSTANCE_STATE_RUNNING if runs else INSTANCE_STATE_SHUT_DOWN
         return made
 
-    @override
-    async def ensure_load_balancer(self, request: EnsureLoadBalancerRequest) -> LoadBalancerStatus:
-        try:
-            address = self._pool.take(request.name, request.service.spec.load_balancer_ip)
-        except PoolExhausted as error:
-            raise errors.Exhausted(str(error)) from error
-        status = LoadBalancerStatus()
-        status.ingress.add(ip=str(address))
-        return status
-
-    @override
-    async def delete_load_balancer(self, request: DeleteLoadBalancerRequest) -> DeleteLoadBalancerResponse:
-        self._pool.release(request.name)
-        return DeleteLoadBalancerResponse()
-
 
 def main() -> None:
     """Parse the flags and serve until SIGTERM."""
@@ -80,29 +59,22 @@ def main() -> None:
     parser.add_argument(
         "--certificates", type=Path, required=True, metavar="DIR", help="the cluster's certificates, and nodes' locks"
     )
-    parser.add_argument("--load-balancers", required=True, metavar="CIDR", help="addresses of load balancers")
-    parser.add_argument("--data-dir", type=Path, required=True, metavar="DIR", help="where taken addresses are noted")
+    parser.add_argument(
+        "--load-balancers", required=True, type=ip_network, metavar="CIDR", help="addresses of load balancers"
+    )
+    # Files of earlier releases pass it.
+    parser.add_argument("--data-dir", help=argparse.SUPPRESS)
     flags.add_serving_flags(parser, bind="0.0.0.0:10270", metrics="")
     given = parser.parse_args()
     logs.configure("cloud-provider", level=given.log_level, fmt=given.log_format)
-
-    async def serve(stop: asyncio.Event) -> None:
-        from steersman.server.grpc_server import GrpcServer
-
-        tls = flags.serving_tls(given)
-        if tls is None:
-            raise StartError("--tls-cert-file, --tls-private-key-file and --client-ca-file are required")
-        pool = AddressPool(ip_network(given.load_balancers), given.data_dir / "load-balancers.json")
-        locks = {name: given.certificates / name / power.LOCK for name in given.nodes.split(",")}
-        provider = ContainerCloud(locks, pool)
-        server = GrpcServer([handler(provider)], services=[SERVICE], callers=CALLERS)
-        server.listen(given.bind_address, tls)
-        await server.start()
-        await server.set_serving(True)
-        await stop.wait()
-        await server.stop(0.2)
-
-    run(serve)
+    locks = {name: given.certificates / name / power.LOCK for name in given.nodes.split(",")}
+    config = given.certificates / "cloud-controllers.config"
+    serve(
+        given,
+        given.bind_address,
+        config,
+        lambda api: ContainerCloud(locks, Informer(api.services), given.load_balancers),
+    )
 
 
 if __name__ == "__main__":

@@ -13,8 +13,10 @@ from steer.output import printers
 from steersman import config
 from steersman.client import connect
 
+from component_base.certificates.renewal import CertificateFile
 from host.addons import kube_api
 from host.addons.catalog import ADDONS
+from host.commands import certificates as certificate_commands
 
 _name = click.argument("name", type=click.Choice([kube_api.NAME]))
 
@@ -59,13 +61,37 @@ def disable(name: str) -> None:
     click.echo(f"addon {name} disabled")
 
 
+@click.group()
+def certificates() -> None:
+    """Show and renew the certificates of all containers."""
+
+
+def _certificate_files() -> dict[str, CertificateFile]:
+    top = config.default_path().parent
+    return certificate_commands.read(top, [top, *sorted(each for each in top.iterdir() if each.is_dir())])
+
+
+@certificates.command("list")
+def list_certificates() -> None:
+    """List all certificates with their subjects, expiry and renewal times."""
+    certificate_commands.show(_certificate_files())
+
+
+@certificates.command()
+@click.argument("chosen", metavar="[FILE]...", nargs=-1)
+def renew(chosen: tuple[str, ...]) -> None:
+    """Renew certificates now. Services reload them without a restart."""
+    certificate_commands.renew(_certificate_files(), chosen)
+
+
 def main() -> None:
     """Run the command line."""
-    if sys.argv[1:2] != ["addons"]:
+    group = next((each for each in (addons, certificates) if sys.argv[1:2] == [each.name]), None)
+    if group is None:
         steer.main()
         return
     with report_errors():
-        addons.main(sys.argv[2:], prog_name="steer addons")
+        group.main(sys.argv[2:], prog_name=f"steer {group.name}")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ the images that every node has.
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import socket
 import sys
@@ -17,10 +18,12 @@ from pathlib import Path
 
 from component_base.certificates import renewal
 from host.machine import Machine
+from host.plan import node as node_plan
+from host.plan.cluster_settings import INIT, ClusterSettings
+from host.plan.node import Node
 from host.runtime import containerd
 from host.runtime.registries import Registries
-from host.services import command_lines, supervisor
-from host.services.command_lines import Node
+from host.services import supervisor
 from host.services.program import Program
 from host.subprocesses import CommandFailed
 from lab.machines import cgroups, power
@@ -30,24 +33,17 @@ IMPORT_DEADLINE_S = 60.0
 CGROUPS = Path("/sys/fs/cgroup")
 
 
-def programs(node: Machine, certificates: Path, cluster_cidr: str) -> list[Program]:
-    """Return the services of the node.
-
-    Args:
-        node: the node.
-        certificates: folder with the certificates of the cluster.
-        cluster_cidr: network of all pods.
-    """
-    return command_lines.node(
+def programs(node: Machine, certificates: Path, settings: ClusterSettings) -> list[Program]:
+    """Return the services of the node, with the certificates of the cluster in a directory."""
+    return node_plan.programs(
         Node(
+            settings=settings,
             machine=node,
-            addresses=str(node.address),
+            runtime=containerd.installed(node),
             pki=certificates / node.name,
             authority=certificates / "ca.crt",
-            pod_networks=cluster_cidr,
             cgroup=f"/steersman/{node.name}",
             manifests=node.home / "manifests",
-            proxy_mode="auto",
         )
     )
 
@@ -80,7 +76,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m lab.compose.node", description=__doc__)
     parser.add_argument("--certificates", type=Path, required=True, metavar="DIR", help="the cluster's certificates")
     parser.add_argument("--cluster-cidr", required=True, metavar="CIDR", help="network of all pods")
+    parser.add_argument("--settings", type=json.loads, default={}, metavar="JSON", help="the cluster's other settings")
     given = parser.parse_args()
+    settings = ClusterSettings.from_stored({**given.settings, "pods": given.cluster_cidr}, INIT)
     name = socket.gethostname()
     node = Machine(name, IPv4Address(socket.gethostbyname(name)), HOME)
     # Its agent can only renew certificates that have not expired.
@@ -92,8 +90,8 @@ def main() -> None:
     node.containerd_socket.unlink(missing_ok=True)
     node.supervisor_socket.unlink(missing_ok=True)
     containerd.configure(node, lower_oom_score=containerd.may_lower_oom_score(), registries=Registries())
-    found = programs(node, given.certificates, given.cluster_cidr)
-    node.supervisor_config.write_text(supervisor.configuration(node, found))
+    found = programs(node, given.certificates, settings)
+    node.supervisor_config.write_text(supervisor.configuration(node, found, log_level=settings.log_level))
     if os.fork() == 0:
         import_images(node)
         return

@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Mapping, Sequence
+import io
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import yaml
+from ruamel.yaml import YAML
+from ruamel.yaml.comments import CommentedMap
+from ruamel.yaml.error import YAMLError
+from ruamel.yaml.util import load_yaml_guess_indent
 from steersman._base import atomic_file
 from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, read_file
 from steersman._yaml.text import load as load_text
 
 from host.errors import ClusterError
+from host.plan.cluster_settings import FLAGS
 
-# Flags of `steer up` that are off, by the names of the others.
-_OFF = {"offline": "--online", "cloud": "--no-cloud"}
+LINE_MAX = 4096
+_OFF = {flag.name: f"--{flag.opposite}" for flag in FLAGS.values() if flag.opposite}
 
 
 class DocumentError(ClusterError, ValueError):
@@ -89,67 +95,46 @@ def flag(key: str, value: object, where: str) -> str:
 
 def set_number(path: Path, key: str, value: int) -> None:
     """Change a number at the top of a file. Raises DocumentError."""
-    before = read_file(path)
-    found = _find(before, key)
-    if found is None:
-        after = f"{before.rstrip()}\n{key}: {value}\n"
-    else:
-        after = f"{before[: found.start_mark.index]}{value}{before[found.end_mark.index :]}"
-    _replace(path, after, {**_data(before), key: value})
+    _edit(path, lambda top: top.update({key: value}))
 
 
-def add_item(path: Path, key: str, item: str) -> None:
-    """Append an item to a list at the top of a file, which has one at least. Raises DocumentError."""
-    before = read_file(path)
-    found = _find(before, key)
-    assert isinstance(found, yaml.SequenceNode)
-    last = found.value[-1]
-    end = len(before[: last.end_mark.index].rstrip())
-    if found.flow_style:
-        after = f"{before[:end]}, {item}{before[end:]}"
-    else:
-        dash = before.rfind("-", 0, found.value[0].start_mark.index)
-        indentation = dash - (before.rfind("\n", 0, dash) + 1)
-        # After a comment in the same line.
-        line_end = before.find("\n", end)
-        end = len(before) if line_end < 0 else line_end
-        after = f"{before[:end]}\n{' ' * indentation}- {item}{before[end:]}"
-    wanted = _data(before)
-    _replace(path, after, {**wanted, key: [*wanted[key], _data(item)]})
+def add_item(path: Path, key: str, item: Mapping[str, str]) -> None:
+    """Append an item to a list at the top of a file, in one line. Raises DocumentError."""
+    line = CommentedMap(item)
+    line.fa.set_flow_style()
+    _edit(path, lambda top: top[key].append(line))
 
 
 def remove_item(path: Path, key: str, index: int) -> None:
     """Remove an item from a list at the top of a file. Raises DocumentError."""
-    before = read_file(path)
-    found = _find(before, key)
-    assert isinstance(found, yaml.SequenceNode)
-    items = found.value
-    if found.flow_style:
-        kept = [before[each.start_mark.index : each.end_mark.index] for each in items if each is not items[index]]
-        after = f"{before[: found.start_mark.index]}[{', '.join(kept)}]{before[found.end_mark.index :]}"
-    else:
-        dash = before.rfind("-", 0, items[index].start_mark.index)
-        start = before.rfind("\n", 0, dash) + 1
-        end = before.find("\n", len(before[: items[index].end_mark.index].rstrip()))
-        after = before[:start] + (before[end + 1 :] if end >= 0 else "")
+    _edit(path, lambda top: top[key].pop(index))
+
+
+def _edit(path: Path, change: Callable[[dict[str, Any]], object]) -> None:
+    """Change a file, and keep its comments, order and indentation."""
+    before, after = read_file(path), io.StringIO()
     wanted = _data(before)
-    _replace(path, after, {**wanted, key: [each for each in wanted[key] if each is not wanted[key][index]]})
+    change(wanted)
+    with suppress(YAMLError, SyntaxProblem):
+        editor = YAML()
+        editor.preserve_quotes, editor.width, editor.explicit_start = True, LINE_MAX, before.startswith("---")
+        _, indentation, dash = load_yaml_guess_indent(before)
+        if dash is not None:
+            editor.indent(sequence=indentation, offset=dash)
+        top = editor.load(before)
+        change(top)
+        editor.dump(top, after)
+        # The editor reads YAML 1.2, in which a few values mean something else.
+        if _data(changed := _with_comments_of(before, after.getvalue())) == wanted:
+            atomic_file.write(path, changed)
+            return
+    raise DocumentError(f"cannot change {path}, because of its form; change it by hand, and run steer lab up {path}")
 
 
-def _find(content: str, key: str) -> yaml.Node | None:
-    top = yaml.compose(content)
-    assert isinstance(top, yaml.MappingNode)
-    return next((value for name, value in top.value if name.value == key), None)
-
-
-def _replace(path: Path, after: str, wanted: object) -> None:
-    """Write a changed file if it means what it should: YAML has more forms than these functions know."""
-    try:
-        is_right = _data(after) == wanted
-    except SyntaxProblem:
-        is_right = False
-    if not is_right:
-        raise DocumentError(
-            f"cannot change {path}, because of its form; change it by hand, and run steer lab up {path}"
-        )
-    atomic_file.write(path, after)
+def _with_comments_of(before: str, after: str) -> str:
+    """Put back lines of comments that went with a removed item: the editor ties them to the line above."""
+    old, new, lines = before.splitlines(), after.splitlines(), []
+    for _, start, end, new_start, new_end in difflib.SequenceMatcher(None, old, new).get_opcodes():
+        lost = [line for line in old[start:end] if line.lstrip().startswith("#") and line not in new]
+        lines += [*lost, *new[new_start:new_end]]
+    return "\n".join(lines) + "\n"

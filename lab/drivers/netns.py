@@ -14,6 +14,7 @@ from typing_extensions import override
 
 from host.machine import Machine
 from host.membership.store_alarms import read_alarms
+from host.plan.cluster_settings import UP, ClusterSettings, flags_of
 from host.progress import Progress
 from host.services import supervisor
 from host.subprocesses import CommandFailed
@@ -24,8 +25,8 @@ from lab.drivers.driver import DriverError, Status, check_machine
 from lab.drivers.local import LocalDriver, at_once
 from lab.layout import Lab
 from lab.machines import power, process_tree, volumes
-from lab.state_file import LabSettings
-from lab.up import bring_up, failing_services
+from lab.machines.readiness import failing_services
+from lab.up import bring_up
 
 STOP_GRACE_S = 5.0
 
@@ -33,7 +34,7 @@ STOP_GRACE_S = 5.0
 class NetnsDriver(LocalDriver):
     """The machines of a lab that `steer up` started."""
 
-    def __init__(self, lab: Lab, settings: LabSettings, config: Path, progress: Progress) -> None:
+    def __init__(self, lab: Lab, settings: ClusterSettings, config: Path, progress: Progress) -> None:
         """Change a lab; the person's configuration file follows it."""
         self._lab = lab
         self._settings = settings
@@ -186,20 +187,12 @@ class NetnsDriver(LocalDriver):
             take_down(self._lab, self._config)
 
 
-def _flags(settings: LabSettings) -> dict[str, object]:
-    """Return the flags of `steer up` for settings that are not the default. The port of the registry is chosen anew."""
-    default = LabSettings()
-    flags = {
-        "node-grace-period": (settings.node_grace_s, default.node_grace_s),
-        "log-level": (settings.log_level, default.log_level),
-        "store": ("etcd" if settings.etcd else "", ""),
-        "offline": (settings.offline, default.offline),
-        "cloud": (settings.cloud, default.cloud),
-        "patient": (settings.patient, default.patient),
-        "dual-stack": (settings.dual_stack, default.dual_stack),
-        "proxy-mode": (settings.proxy_mode, default.proxy_mode),
-        "log-export-url": (settings.log_export_url, default.log_export_url),
-        "listen": (settings.listen, default.listen),
-        "addons": (",".join(settings.addons), ""),
-    }
-    return {flag: value for flag, (value, usual) in flags.items() if value != usual}
+def _flags(settings: ClusterSettings) -> dict[str, object]:
+    """Return the flags of `steer up` for settings that are not the default. The registry is left out."""
+    flags = {}
+    for name, flag in flags_of(UP).items():
+        value = getattr(settings, name)
+        if value != getattr(ClusterSettings, name) and name not in ("registry_port", "registries"):
+            word = next((word for word, each in flag.choices.items() if each == value), value)
+            flags[flag.name] = ",".join(word) if isinstance(word, tuple) else word
+    return flags

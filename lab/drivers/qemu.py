@@ -21,11 +21,11 @@ from lab.drivers.description import Description
 from lab.drivers.driver import Status
 from lab.drivers.local import at_once
 from lab.drivers.virtual import VirtualDriver
+from lab.machines.readiness import LabFailed
 from lab.qemu import accelerator, command_line, first_boot, images, monitor, rootless, software
 from lab.qemu.first_boot import Identity
 from lab.qemu.images import Image
 from lab.remote.cluster import RemoteFailed
-from lab.up import LabFailed
 from lab.virtual import process
 
 # Emulated machines take 10 to 30 times as long, and the limits have room for most of that.
@@ -145,7 +145,9 @@ class QemuDriver(VirtualDriver):
         image, settings = Image(self._store / self._image_record.read_text()), self._described.qemu
         if not image.disk.exists():
             raise LabFailed(f"{image.disk} is missing, on which the disks of the lab are built; put it back")
-        identity = Identity(machine.name, machine.address, (self._lab.home / "key.pub").read_text())
+        identity = Identity(
+            machine.name, machine.address, (self._lab.home / "key.pub").read_text(), self._address_ipv6(machine)
+        )
         machine.home.mkdir(parents=True, exist_ok=True)
         if not command_line.disk_of(machine).exists():
             images.create_overlay(image, command_line.disk_of(machine), settings.disk_bytes)

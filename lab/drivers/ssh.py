@@ -112,7 +112,7 @@ class SshDriver(RemoteDriver):
         larger = inventory.parse({**content, "machines": [*content["machines"], {"host": host}]}, self._file)
         # Refuses machines that cannot be used before the file is changed.
         RemoteCluster(larger).settings(larger.machines[-1])
-        document.add_item(self._file, "machines", f"{{host: {host}}}")
+        document.add_item(self._file, "machines", {"host": host})
         self._cluster = RemoteCluster(larger)
         self.up()
         return larger.machines[-1].name

@@ -56,6 +56,11 @@ ip address add {address}/{prefix} dev eth0
 ip link set eth0 up
 ip route add default via {gateway}
 """
+_NETWORK_IPV6 = """\
+chroot . modprobe ipv6
+ip address add {address} dev eth0 nodad
+ip route add default via {gateway}
+"""
 
 
 class UmlDriver(VirtualDriver):
@@ -108,6 +113,8 @@ class UmlDriver(VirtualDriver):
         (ssh / "config").write_text(_SSHD)
         root.enable_unit(files, "lab-sshd.service", _SSHD_UNIT, "sysinit.target")
         given = _NETWORK.format(address=machine.address, prefix=FABRIC_NETWORK.prefixlen, gateway=fabric.GATEWAY)
+        if address := self._address_ipv6(machine):
+            given += _NETWORK_IPV6.format(address=address, gateway=fabric.GATEWAY_IPV6)
         init = machine.home / "init"
         init.write_text(root.first_program(machine.name, files, given, kernel.DEBIAN.modules))
         init.chmod(0o755)

@@ -34,14 +34,14 @@ from lab.drivers import description, document
 from lab.drivers.description import Description
 from lab.drivers.driver import DriverError
 from lab.drivers.local import LocalDriver, at_once
-from lab.layout import BALANCER_NETWORK, Lab
+from lab.layout import BALANCER_NETWORK, BALANCER_NETWORK_IPV6, FABRIC_NETWORK_IPV6, Lab, address_ipv6
 from lab.machines import cgroups
+from lab.machines.readiness import LabFailed, every_node_ready
 from lab.preflight import TUN
 from lab.remote import cluster as clusters
 from lab.remote.cluster import RemoteCluster, RemoteFailed
 from lab.remote.driver import RemoteDriver
 from lab.remote.inventory import Inventory, RemoteMachine
-from lab.up import LabFailed, every_node_ready
 from lab.virtual import fabric, process
 
 FILE = "lab.yaml"
@@ -119,12 +119,18 @@ class VirtualDriver(LocalDriver, RemoteDriver):
         """The lines of /etc/hosts for all machines."""
         return "".join(f"{each.address} {each.name}\n" for each in self._lab.machines)
 
+    def _address_ipv6(self, machine: Machine) -> str:
+        """Return the IPv6 address of a machine with its prefix length; empty without dual stack."""
+        is_dual_stack = "--dual-stack" in self._described.flags
+        return f"{address_ipv6(machine)}/{FABRIC_NETWORK_IPV6.prefixlen}" if is_dual_stack else ""
+
     def _remote_cluster(self) -> RemoteCluster:
         return RemoteCluster(self._inventory(), has_own_files=True, slowness=self._slowness)
 
     def _inventory(self) -> Inventory:
+        ipv6 = f",{BALANCER_NETWORK_IPV6}" if self._address_ipv6(self._lab.control) else ""
         flags = {
-            "load-balancers": f"--load-balancers={BALANCER_NETWORK}",
+            "load-balancers": f"--load-balancers={BALANCER_NETWORK}{ipv6}",
             **({"patient": "--patient"} if self._slowness > 1 else {}),
             **{flag[2:].partition("=")[0]: flag for flag in self._described.flags},
         }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from host.services import command_lines
+from host.plan import command_lines
 from host.subprocesses import run
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from host.subprocesses import run
 from lab.layout import FABRIC_NETWORK
 from lab.uplink import RESOLVER
-from lab.virtual.fabric import GATEWAY
+from lab.virtual.fabric import GATEWAY, GATEWAY_IPV6
 
 SEED_PROGRAMS = {"genisoimage": "genisoimage"}
 
@@ -22,6 +22,8 @@ class Identity:
     name: str
     address: IPv4Address
     public_key: str
+    address_ipv6: str = ""
+    """With its prefix length; empty: it has none."""
 
     @property
     def mac_address(self) -> str:
@@ -35,6 +37,8 @@ def credentials(identity: Identity) -> dict[str, str]:
         f"[Match]\nMACAddress={identity.mac_address}\n\n"
         f"[Network]\nAddress={identity.address}/{FABRIC_NETWORK.prefixlen}\nGateway={GATEWAY}\nDNS={RESOLVER}\n"
     )
+    if identity.address_ipv6:
+        network += f"Address={identity.address_ipv6}\nGateway={GATEWAY_IPV6}\n"
     return {"network.network.10-lab": network, "ssh.authorized_keys.root": identity.public_key}
 
 
@@ -48,7 +52,9 @@ def cloud_init(identity: Identity) -> dict[str, str]:
         "gateway": str(GATEWAY),
         "dns_nameservers": [str(RESOLVER)],
     }
-    card = {"type": "physical", "name": "lab0", "mac_address": identity.mac_address, "subnets": [subnet]}
+    ipv6 = [{"type": "static6", "address": identity.address_ipv6, "gateway": str(GATEWAY_IPV6)}]
+    subnets = [subnet, *(ipv6 if identity.address_ipv6 else [])]
+    card = {"type": "physical", "name": "lab0", "mac_address": identity.mac_address, "subnets": subnets}
     return {
         "meta-data": json.dumps({"instance-id": identity.name, "local-hostname": identity.name}),
         "user-data": f"#cloud-config\n{json.dumps({**users, 'manage_etc_hosts': False})}\n",

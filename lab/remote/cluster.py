@@ -14,8 +14,8 @@ import steersman
 from steersman.config import Context
 
 from host.errors import ClusterError
+from host.plan.command_lines import APISERVER_PORT
 from host.progress import Progress
-from host.services.command_lines import APISERVER_PORT
 from host.settings import FILE, PKI, MachineSettings, SettingsError, parse
 from host.subprocesses import CommandFailed, run
 from lab.remote.inventory import Inventory, RemoteMachine

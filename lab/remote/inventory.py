@@ -23,12 +23,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from host.plan.cluster_settings import INIT, flags_of
 from lab.drivers.document import DocumentError, flag, load, mapping, text
 
 # Nothing that ssh would take for an option.
 _HOST = re.compile(r"[A-Za-z0-9_][-\w.@:\[\]%]{0,255}", re.ASCII)
 # Flags of `steer init` for a cluster, and not for one machine.
-INIT_FLAGS = ("pod-network", "service-network", "load-balancers", "proxy-mode", "addons", "patient")
+INIT_FLAGS = (*(flag.name for name, flag in flags_of(INIT).items() if name != "name"), "addons")
 _TOP = ("name", "driver", "machines", "init", "steer", "ssh-config", "power")
 _MACHINE = ("host", "control-plane", "name", "address")
 _POWER = ("start", "stop", "cut")

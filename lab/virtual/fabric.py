@@ -13,14 +13,16 @@ from pathlib import Path
 from steersman._base import atomic_file
 
 from host.machine import Machine
-from host.services.command_lines import APISERVER_PORT
+from host.plan.command_lines import APISERVER_PORT
 from host.subprocesses import run
 from lab import network
-from lab.layout import FABRIC_NETWORK, Lab
+from lab.layout import FABRIC_NETWORK, FABRIC_NETWORK_IPV6, Lab
 from lab.machines import power
 
 # Of this computer, in the machines' network.
 GATEWAY = FABRIC_NETWORK[126]
+# Machines need a default route for the addresses of Services; no packet takes it.
+GATEWAY_IPV6 = FABRIC_NETWORK_IPV6[126]
 SCHEDULER_PORT = 10259
 PORTS = {"apiserver": APISERVER_PORT, "scheduler": SCHEDULER_PORT}
 

@@ -29,6 +29,7 @@ from component_base.certificates.renewal import CertificateFile
 from component_base.node_channels import node_channels
 from controllers.certificates.controller import CertificateController, CertificateSigner
 from controllers.certificates.renewer import CertificateRenewer
+from host.commands.certificates import read
 from lab import certificates
 from lab.layout import Lab
 from tests.support.apiserver.server import Served
@@ -38,6 +39,10 @@ YEARS = timedelta(days=3653)
 STEP = timedelta(days=5)
 # Waits that are shorter take their real time.
 LONG_S = 600.0
+
+
+def certificates_of(lab):
+    return read(lab.home, [lab.pki, *(node.pki for node in lab.nodes)]).values()
 
 
 class Calendar:
@@ -117,7 +122,7 @@ async def test_no_certificate_expires_in_ten_years(
     lab = Lab("t", 1, tmp_path_factory.mktemp("lab"))
     certificates.ensure(lab, calendar.now())
     node = lab.nodes[0].pki
-    first = {file.path: file.certificate.serial_number for file in certificates.files(lab)}
+    first = {file.path: file.certificate.serial_number for file in certificates_of(lab)}
     await join(served.as_user("admin", "system:masters"), lab)
 
     manager = Manager(served.as_user("system:kube-controller-manager"), "controllers", clock=calendar)
@@ -140,12 +145,12 @@ async def test_no_certificate_expires_in_ten_years(
             calendar.turn(STEP)
 
             def renewed() -> bool:
-                return all(calendar.now() < file.renewal_time for file in certificates.files(lab))
+                return all(calendar.now() < file.renewal_time for file in certificates_of(lab))
 
             await eventually(renewed, 30)
-            for file in certificates.files(lab):
+            for file in certificates_of(lab):
                 assert_good(file, calendar.now())
     assert not warnings
-    last = {file.path: file.certificate.serial_number for file in certificates.files(lab)}
+    last = {file.path: file.certificate.serial_number for file in certificates_of(lab)}
     assert last.keys() == first.keys()
     assert not {path for path in first if first[path] == last[path]}, "the authorities too are renewed"

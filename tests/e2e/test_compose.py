@@ -173,6 +173,7 @@ def test_a_service_answers_also_after_containers_were_lost(docker: Docker) -> No
     assert set(re.findall(r"Hello from \S+ on (n\d)", docker.compose("run", "--rm", "demo"))) <= {"n1", "n2"}
     assert "enabled" in tool("addons", "enable", "kube-api")
     eventually_sync(lambda: rest_user(docker, tool) == "system:serviceaccount:default:default", 60)
+    assert "n1/nodeagent.pem renewed" in tool("certificates", "renew")
     # One member of the store and one apiserver are not missed, and the pods of a lost node run elsewhere.
     docker.compose("stop", "--timeout", "1", "store1", "apiserver1", "n2")
     eventually_sync(lambda: tool("get", "pods", "-o", "wide").count(" n1 ") == 3, 120)

@@ -6,14 +6,12 @@ Each function in `USES` opens a sample as the product does, checks its content, 
 from __future__ import annotations
 
 import asyncio
-import json
 import re
 import tempfile
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
-from ipaddress import ip_address
 from pathlib import Path
 from unittest import mock
 
@@ -41,10 +39,9 @@ from host import backup as machine_backup
 from host.progress import Progress
 from lab import backup as lab_backup
 from lab import certificates, state_file
-from lab.cloud.address_pool import AddressPool
 from lab.drivers import virtual
 from lab.drivers.uml import UmlDriver
-from lab.layout import BALANCER_NETWORK, ROOT_VARIABLE, Lab
+from lab.layout import ROOT_VARIABLE, Lab
 from nodeagent.bootstrap import lock_root
 from nodeagent.devices.allocations import Allocations
 from nodeagent.devices.manager import FILE as ALLOCATIONS
@@ -163,8 +160,6 @@ async def use_lab_state(folder, release):
         assert state_file.read(Lab("etcd", base=folder))[1] == replace(found, etcd=True)
     else:
         assert (found.cloud, found.addons) == (True, ("ingress",))
-        addresses = AddressPool(BALANCER_NETWORK, lab.home / "load-balancers.json")
-        assert addresses.take("new") != addresses.take("web") == ip_address("198.18.0.200")
     larger = replace(lab, count=2)
     state_file.write(larger, found)
     assert state_file.read(lab) == (larger, found)
@@ -201,7 +196,6 @@ async def use_backup(folder, _release):
     assert (described.name, described.count, lab_settings.addons) == ("shop", 1, ("ingress",))
     lab, _ = lab_backup.unpack(folder / "lab.backup", Lab("again", base=folder))
     await check_store(lab.control.home / "store")
-    assert json.loads((lab.home / "load-balancers.json").read_text()) == {"web": "198.18.0.200"}
 
     cluster = machine_backup.describe(folder / "machine.backup")
     assert cluster.run_mode == "self-hosted"

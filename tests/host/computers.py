@@ -27,6 +27,7 @@ PACKAGES = (
     "addons",
     "apiserver",
     "cli",
+    "component_base",
     "controllers",
     "host",
     "lab",
@@ -140,7 +141,7 @@ class Computer:
 
     def install(self, build: Path) -> None:
         """Replace Steersman's code by that of another build, as pip does. Running services keep theirs."""
-        for package in PACKAGES:
+        for package in (each for each in PACKAGES if (build / each).exists()):
             assert self.run("mount", "--bind", str(build / package), str(ROOT / package)).code == 0
 
     def cut_power(self) -> None:

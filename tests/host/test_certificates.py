@@ -8,7 +8,8 @@ from pathlib import Path
 from cryptography import x509
 from steersman.server.pki import Authority
 
-from host.certificates import IdentityFile, issue
+from host.certificates import issue
+from host.plan.identities import IdentityFile
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 

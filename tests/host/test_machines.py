@@ -236,6 +236,26 @@ def test_a_cluster_is_restored_from_its_backup_on_another_computer(tmp_path: Pat
         assert not b.run("ls", "/etc/steersman/manifests").out
 
 
+def test_three_control_planes_run_on_etcd_and_take_changed_settings_when_they_restart(tmp_path: Path) -> None:
+    with computers(tmp_path, "a", "b", "c") as (a, b, c):
+        assert "needs a fixed IPv6 address" in refusal(a, "init", "--dual-stack")
+        assert "with a port and no path" in refusal(a, "init", "--log-export-url", "collector")
+        control, _ = tokens(a.steer("init", "--store", "etcd"))
+        b.steer("join", a.address, control)
+        c.steer("join", a.address, control)
+        assert c.steer("store", "member", "list").count("voter") == 3
+
+        assert "keeps its settings" in a.run(a.steer_path, "init", "--store", "steersman").err
+        assert "steer restart on each machine" in a.steer("init", "--node-grace-period", "77")
+        # This one has not seen the change, and must not take it back.
+        b.steer("init")
+        c.steer("restart")
+        assert "--node-monitor-grace-period=77 " in c.run("ps", "-eww", "-o", "args").out
+
+        a.cut_power()
+        eventually_sync(lambda: b.run(b.steer_path, "label", "--overwrite", "node", "b", "written=yes").code == 0, 60)
+
+
 def refusal(computer: Computer, *words: str) -> str:
     """Run `steer`, which has to fail without a traceback and without a change; return its error."""
     done = computer.run(computer.steer_path, *words)
@@ -293,4 +313,9 @@ def test_a_computer_that_cannot_join_is_refused_before_anything_is_changed(tmp_p
             server.communicate()
         [token] = tokens(a.steer("token", "create"))
         b.steer("join", a.address, token)
+        assert "pki/nodeagent.pem" in b.steer("certificates", "list")
+        assert "is not on this machine" in b.run(b.steer_path, "certificates", "renew").err
+        a.steer("init", "--log-level", "warning")
+        b.steer("restart")
+        assert "--log-level=warning" in b.run("ps", "-eww", "-o", "args").out
         assert "a member of the cluster 'steersman' already" in b.run(b.steer_path, "join", a.address, token).err

@@ -8,7 +8,7 @@ import pytest
 from steer.errors import CommandError
 
 from host.commands.preflight import check_cluster_networks, machine_address, machine_name
-from host.settings import ClusterSettings
+from host.plan.cluster_settings import ClusterSettings
 
 
 def test_a_host_name_with_capitals_becomes_a_name_of_a_node(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
 
 from host import settings
-from host.settings import ClusterSettings, MachineSettings, SettingsError
+from host.plan.cluster_settings import INIT, UP, ClusterSettings
+from host.settings import MachineSettings, SettingsError
 
 
 @pytest.mark.parametrize(
@@ -19,18 +19,22 @@ from host.settings import ClusterSettings, MachineSettings, SettingsError
         {"pods": "10.244.0.0/16 --config=/tmp/x"},
         {"services": 168427520},
         {"name": "a\nb"},
+        {"log_export_url": "http://a:1\n[program:x]"},
+        {"node_grace_s": "1 --x"},
+        {"etcd": "no"},
+        {"load_balancers": "10.0.0.0/27,10.0.1.0/27"},
         {"name": ""},
         {"name": "x" * 54},
         {"name": ["steersman"]},
     ],
 )
 def test_values_that_would_change_a_command_line_are_refused(changed: dict[str, object]) -> None:
-    with pytest.raises(ValueError, match=r"not a|unknown|Expected|permitted"):
-        ClusterSettings.parse(json.dumps(changed))
+    with pytest.raises(ValueError, match=r"not a|unknown|Expected|permitted|At least"):
+        ClusterSettings.from_stored(changed, INIT)
 
 
 def test_settings_of_a_newer_version_are_ignored() -> None:
-    assert ClusterSettings.parse('{"name": "shop", "colour": "red"}') == ClusterSettings("shop")
+    assert ClusterSettings.from_stored({"name": "shop", "colour": "red"}, INIT) == ClusterSettings("shop")
 
 
 def test_damaged_settings_of_a_machine_are_named(tmp_path: Path) -> None:
@@ -40,3 +44,15 @@ def test_damaged_settings_of_a_machine_are_named(tmp_path: Path) -> None:
     file.write_text(file.read_text().replace('"auto"', '"fast"'))
     with pytest.raises(SettingsError, match=r"machine.json is damaged .*; steer reset"):
         settings.read(file)
+
+
+def test_the_credentials_of_registries_are_not_among_the_settings_that_installed_clusters_publish() -> None:
+    given = ClusterSettings(registries="password: s3cret")
+    assert "s3cret" in str(given.to_stored(UP)) and "s3cret" not in str(given.to_stored(INIT))
+
+
+def test_the_grace_period_follows_patience_unless_it_was_chosen() -> None:
+    patient = ClusterSettings().changed({"patient": True})
+    assert (patient.node_grace_s, patient.changed({"patient": False}).node_grace_s) == (200, 40)
+    assert ClusterSettings(node_grace_s=20).changed({"patient": True}).node_grace_s == 20
+    assert ClusterSettings.from_stored({"patient": True, "node_grace_s": 40}, INIT).node_grace_s == 40

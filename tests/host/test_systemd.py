@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from host.runtime import containerd
-from host.services import command_lines
 from host.services.program import Program
 from host.services.systemd import TARGET, quote, unit
 from host.settings import MachineSettings
@@ -38,7 +37,7 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
 
 def test_the_services_that_a_cluster_cannot_lose_are_protected_from_the_oom_killer() -> None:
     machine = MachineSettings("a", "10.0.0.1", members={"a": "10.0.0.1"})
-    programs = [*machine.control_programs, *command_lines.node(machine.node)]
+    programs = [*machine.control_programs, *machine.node_programs]
     protected = {each.name for each in programs if "\nOOMScoreAdjust=-99" in unit(each, "info")}
     assert protected - {"containerd"} == {"store", "apiserver", "nodeagent", "netproxy"}
     assert ("containerd" in protected) == (containerd.oci_runtime(has_own_cgroup_mounts=False) == "runc")

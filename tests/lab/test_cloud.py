@@ -7,7 +7,6 @@ import subprocess
 import sys
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
-from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 import pytest
@@ -25,15 +24,11 @@ from steersman.cloud.v1 import (
 from steersman.server.tls import client_context
 
 from controllers.cloud.provider_client import ProviderClient
-from host.load_balancers import PoolExhausted
+from host.plan.cluster_settings import ClusterSettings
 from lab import certificates, state_file
-from lab.cloud.address_pool import AddressPool
 from lab.cloud.provider import VOLUME_DRIVER
 from lab.layout import Lab
 from lab.machines import power
-from lab.state_file import LabSettings
-
-NETWORK = IPv4Network("192.0.2.0/29")
 
 
 @pytest.fixture
@@ -41,7 +36,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Lab:
     """Files of a lab with two nodes and no processes. Its sockets need a short path."""
     made = Lab("a", 2, tmp_path_factory.mktemp("lab"))
     made.home.mkdir()
-    state_file.write(made, LabSettings())
+    state_file.write(made, ClusterSettings())
     certificates.ensure(made, datetime.now(UTC))
     return made
 
@@ -123,20 +118,3 @@ async def test_volumes_are_in_the_zone_of_the_lab(lab: Lab, provider: Path) -> N
     for driver, handle in (("disks", "data"), (VOLUME_DRIVER, "none"), (VOLUME_DRIVER, ".."), (VOLUME_DRIVER, "")):
         with pytest.raises(errors.NotFound):
             await manager.get_volume(GetVolumeRequest(driver=driver, volume_handle=handle))
-
-
-def test_load_balancers_keep_their_addresses(tmp_path: Path) -> None:
-    path = tmp_path / "pool.json"
-    pool = AddressPool(NETWORK, path)
-    assert pool.take("a") == IPv4Address("192.0.2.1")
-    assert pool.take("b", "192.0.2.5") == IPv4Address("192.0.2.5")
-    assert pool.take("c", "192.0.2.5") == IPv4Address("192.0.2.2"), "it is taken"
-    assert pool.take("d", "10.0.0.1") == IPv4Address("192.0.2.3"), "it is not in the network"
-    pool.release("a")
-    pool = AddressPool(NETWORK, path)
-    assert pool.take("b") == IPv4Address("192.0.2.5")
-    assert pool.take("e") == IPv4Address("192.0.2.1")
-    pool.take("f")
-    pool.take("g")
-    with pytest.raises(PoolExhausted, match="all addresses of"):
-        pool.take("h")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-import pytest
 from steersman import testing
 from steersman.cloud.v1 import INSTANCE_STATE_SHUT_DOWN, Instance
 from steersman.core.v1 import Node, Service
@@ -13,17 +12,11 @@ from steersman.rules.tolerations import UNINITIALIZED
 from controllers.cloud import node_plan, route_plan
 from controllers.cloud.service_plan import FINALIZER
 from lab.cloud.removal import OUT_OF_SERVICE, remove_cloud
-from lab.layout import Lab
 
 NOW = datetime(2026, 5, 1, tzinfo=UTC)
 
 
-async def test_finalizers_addresses_taints_and_conditions_of_the_cloud_are_removed(
-    tmp_path_factory: pytest.TempPathFactory,
-) -> None:
-    lab = Lab("a", 2, tmp_path_factory.mktemp("lab"))
-    lab.home.mkdir()
-    lab.balancer_pools[0].write_text('{"a1": "198.18.0.129"}')
+async def test_finalizers_addresses_taints_and_conditions_of_the_cloud_are_removed() -> None:
     async with testing.control_plane("apiserver") as plane:
         api = plane.api
         for name, more in (("web", {}), ("deleted", {}), ("foreign", {"load_balancer_class": "example.com/own"})):
@@ -38,7 +31,7 @@ async def test_finalizers_addresses_taints_and_conditions_of_the_cloud_are_remov
         taints = [{"key": key, "effect": "NoExecute"} for key in (OUT_OF_SERVICE, UNINITIALIZED)]
         await api.nodes.create(Node(metadata={"name": "by-hand"}, spec={"taints": taints}))
 
-        await remove_cloud(api, lab)
+        await remove_cloud(api)
 
         left = {
             each.metadata.name: (list(each.metadata.finalizers), len(each.status.load_balancer.ingress))
@@ -53,4 +46,3 @@ async def test_finalizers_addresses_taints_and_conditions_of_the_cloud_are_remov
         for keys, _ in nodes.values():
             keys.discard("node.kubernetes.io/not-ready")
         assert nodes == {"off": (set(), []), "by-hand": ({OUT_OF_SERVICE}, [])}
-    assert not lab.balancer_pools[0].exists()

@@ -89,7 +89,9 @@ def test_a_wrong_file_is_refused(text: str, reason: str) -> None:
     [
         ("a: 1  # one\nb: 2\n", "a: 5  # one\nb: 2\n"),
         ("b: 2\n", "b: 2\na: 5\n"),
-        ("{a: 1, b: 2}", "{a: 5, b: 2}"),
+        ("{a: 1, b: 2}", "{a: 5, b: 2}\n"),
+        ("{b: 2}", "{b: 2, a: 5}\n"),
+        ("---\nb: '010'\nc: no\n", "---\nb: '010'\nc: no\na: 5\n"),
     ],
 )
 def test_a_number_changes_and_the_rest_of_the_file_stays(tmp_path: Path, before: str, after: str) -> None:
@@ -104,14 +106,14 @@ def test_a_number_changes_and_the_rest_of_the_file_stays(tmp_path: Path, before:
     [
         "m:\n  - {host: a}  # first\n  - {host: b}  # second\nrest: 1\n",
         "m:\n- host: a\n  x: 1\n- host: b\n\n# a comment\nrest: 1\n",
-        "m: [{host: a}, {host: b}]\nrest: 1",
+        "m: [{host: a, x: 1}, {host: b, x: 2}]\nrest: 1",
         "rest: 1\nm:\n  -   host: a\n  -   host: b",
     ],
 )
 def test_items_of_a_list_come_and_go_and_the_rest_of_the_file_stays(tmp_path: Path, text: str) -> None:
     file = tmp_path / "file.yaml"
     file.write_text(text)
-    document.add_item(file, "m", "{host: c}")
+    document.add_item(file, "m", {"host": "c"})
     assert [each["host"] for each in yaml.safe_load(file.read_text())["m"]] == ["a", "b", "c"]
     document.remove_item(file, "m", 2)
     assert file.read_text().strip() == text.strip()
@@ -120,12 +122,21 @@ def test_items_of_a_list_come_and_go_and_the_rest_of_the_file_stays(tmp_path: Pa
     assert file.read_text().count("#") == text.count("#") - text.count("# first")
 
 
+@pytest.mark.parametrize("item", ["{host: a}", "host: a"])
+def test_comments_below_a_removed_item_stay(tmp_path: Path, item: str) -> None:
+    file = tmp_path / "file.yaml"
+    file.write_text(f"m:\n  - {item}  # gone\n  # about b\n  - host: b\n  - {item}\n# about rest\nrest: 1\n")
+    for index in (2, 0):
+        document.remove_item(file, "m", index)
+    assert file.read_text() == "m:\n  # about b\n  - host: b\n# about rest\nrest: 1\n"
+
+
 def test_a_file_in_a_form_that_cannot_be_changed_stays(tmp_path: Path) -> None:
     file = tmp_path / "file.yaml"
-    file.write_text("{b: 2}")
+    file.write_text("b: 1\nb: 2\n")
     with pytest.raises(DocumentError, match="by hand"):
         document.set_number(file, "a", 5)
-    assert file.read_text() == "{b: 2}"
+    assert file.read_text() == "b: 1\nb: 2\n"
 
 
 def test_a_snapshot_is_the_same_after_all_files_have_changed(tmp_path: Path) -> None:

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from host.plan.cluster_settings import ClusterSettings
 from host.runtime import containerd
 from host.services import supervisor
 from lab import services
 from lab.layout import Lab, LayoutError
-from lab.state_file import LabSettings
 
 
 def test_names_and_addresses_follow_from_the_name() -> None:
@@ -49,8 +49,8 @@ def test_a_lab_too_large_or_too_deep_is_refused() -> None:
 def test_every_service_is_supervised_and_started_again() -> None:
     lab = Lab("a", 1, Path("/x"))
     for machine, programs in (
-        (lab.control, services.control_programs(lab, lab.control, LabSettings())),
-        (lab.nodes[0], services.node_programs(lab, lab.nodes[0], LabSettings())),
+        (lab.control, services.control_programs(lab, lab.control, ClusterSettings())),
+        (lab.nodes[0], services.node_programs(lab, lab.nodes[0], ClusterSettings())),
     ):
         parsed = configparser.RawConfigParser()
         parsed.read_file(io.StringIO(supervisor.configuration(machine, programs)))
@@ -61,7 +61,7 @@ def test_every_service_is_supervised_and_started_again() -> None:
             words = words[words.index(program.command[0]) :]
             assert words[: len(program.command)] == program.command
             assert words[len(program.command) :] in ([], ["--log-level=info"])
-    names = [p.name for p in services.control_programs(lab, lab.control, LabSettings())]
+    names = [p.name for p in services.control_programs(lab, lab.control, ClusterSettings())]
     assert names == ["store", "apiserver", "scheduler", "controllers", "cloud-provider", "cloud-controllers"]
 
 

@@ -8,22 +8,22 @@ from pathlib import Path
 
 import pytest
 
+from host.plan.cluster_settings import ClusterSettings
 from host.requirements import RequirementsMissing
 from lab import preflight
-from lab.state_file import LabSettings
 
 
 def test_without_root_rights_nothing_else_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
     with pytest.raises(RequirementsMissing, match="root rights"):
-        preflight.check(LabSettings(offline=True))
+        preflight.check(ClusterSettings(offline=True))
 
 
 @pytest.mark.root
 def test_missing_programs_are_named_with_their_packages(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(RequirementsMissing) as caught:
-        preflight.check(LabSettings(offline=True))
+        preflight.check(ClusterSettings(offline=True))
     assert "runc (Debian package runc)" in caught.value.missing
     assert "containerd, containerd-shim-runc-v2, ctr (Debian package containerd)" in caught.value.missing
 
@@ -31,7 +31,7 @@ def test_missing_programs_are_named_with_their_packages(monkeypatch: pytest.Monk
 @pytest.mark.root
 def test_a_registry_needs_its_package(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    for settings in (LabSettings(), LabSettings(offline=True, registry_port=5000)):
+    for settings in (ClusterSettings(), ClusterSettings(offline=True, registry_port=5000)):
         with pytest.raises(RequirementsMissing, match="docker-registry"):
             preflight.check(settings)
 
@@ -40,7 +40,7 @@ def test_a_registry_needs_its_package(monkeypatch: pytest.MonkeyPatch, tmp_path:
 def test_missing_kernel_features_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(preflight, "KERNEL_TRIALS", ((["false"], "flying carpets"), (["nobody-has-this"], "unicorns")))
     with pytest.raises(RequirementsMissing) as caught:
-        preflight.check(LabSettings(offline=True))
+        preflight.check(ClusterSettings(offline=True))
     [carpets, unicorns] = caught.value.missing
     assert carpets == "flying carpets in the kernel (refused)"
     assert unicorns.startswith("unicorns (")
@@ -48,7 +48,7 @@ def test_missing_kernel_features_are_named(monkeypatch: pytest.MonkeyPatch) -> N
 
 @pytest.mark.root
 def test_this_machine_has_everything() -> None:
-    preflight.check(LabSettings(offline=True, proxy_mode="nftables"))
+    preflight.check(ClusterSettings(offline=True, proxy_mode="nftables"))
 
 
 @pytest.mark.root
@@ -56,4 +56,4 @@ def test_a_proxy_mode_without_its_programs_is_refused(monkeypatch: pytest.Monkey
     found = shutil.which
     monkeypatch.setattr(shutil, "which", lambda program: None if program == "ipvsadm" else found(program))
     with pytest.raises(RequirementsMissing, match=r"ipvsadm \(Debian package ipvsadm\)"):
-        preflight.check(LabSettings(offline=True, proxy_mode="ipvs"))
+        preflight.check(ClusterSettings(offline=True, proxy_mode="ipvs"))

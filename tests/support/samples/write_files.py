@@ -116,13 +116,18 @@ def chart_release(out, _scratch):
 
 def make_lab(base):
     from lab import certificates, state_file
-    from lab.cloud.address_pool import AddressPool
     from lab.layout import BALANCER_NETWORK, Lab
 
     lab = Lab("shop", 1, base)
     certificates.ensure(lab, NOW)
-    state_file.write(lab, state_file.LabSettings(20.0, "debug", offline=True, registry_port=0, addons=("ingress",)))
-    AddressPool(BALANCER_NETWORK, lab.home / "load-balancers.json").take("web", "198.18.0.200")
+    settings = getattr(state_file, "LabSettings", None) or state_file.ClusterSettings
+    state_file.write(
+        lab, settings(node_grace_s=20.0, log_level="debug", offline=True, registry_port=0, addons=("ingress",))
+    )
+    if (CHECKOUT / "lab/cloud/address_pool.py").exists():
+        from lab.cloud.address_pool import AddressPool
+
+        AddressPool(BALANCER_NETWORK, lab.home / "load-balancers.json").take("web", "198.18.0.200")
     return lab
 
 

@@ -1,0 +1,95 @@
+"""The settings of a cluster have their effect with every driver. `./dev test -m long` adds virtual machines."""
+
+import re
+from collections import Counter
+
+import pytest
+
+from tests.e2e.cluster import EXAMPLE, is_ready
+from tests.support.eventually import eventually_sync
+
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+DUAL = """
+apiVersion: v1
+kind: Service
+metadata: {name: dual}
+spec:
+  type: LoadBalancer
+  ipFamilyPolicy: RequireDualStack
+  selector: {app: web}
+  ports: [{name: http, port: 80, targetPort: 8080}]
+"""
+ISOLATED = """
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: web}
+spec:
+  podSelector: {matchLabels: {app: web}}
+  ingress: [{from: [{podSelector: {matchLabels: {app: web}}}]}]
+"""
+
+
+def families(addresses):
+    return ["IPv6" if ":" in each else "IPv4" for each in addresses]
+
+
+def test_pods_and_services_have_addresses_of_both_families(cluster):
+    cluster.steer("apply", "-f", str(EXAMPLE))
+    cluster.apply(DUAL)
+    cluster.steer("rollout", "status", "deploy/web", "--timeout", "300s")
+    pods = [pod for pod in cluster.json("pods", "-l", "app=web")["items"] if is_ready(pod)]
+    for pod in pods:
+        assert families(each["ip"] for each in pod["status"]["podIPs"]) == ["IPv4", "IPv6"]
+    nodes = {pod["spec"]["nodeName"] for pod in pods}
+    assert len(nodes) == 2
+    client = pods[0]["metadata"]["name"]
+    cluster_ips = cluster.json("service", "dual")["spec"]["clusterIPs"]
+    assert families(cluster_ips) == ["IPv4", "IPv6"]
+
+    def answers(address):
+        host = f"[{address}]" if ":" in address else address
+        command = f"for i in $(seq 20); do timeout 5 wget -q -O - http://{host}/cgi-bin/index.cgi; done"
+        return Counter(re.findall(r"on (\S+)", cluster.run("exec", client, "--", "sh", "-c", command).out))
+
+    for address in cluster_ips:
+        eventually_sync(lambda address=address: answers(address).keys() == nodes, 120)
+    looked_up = cluster.run("exec", client, "--", "nslookup", "dual.default.svc.cluster.local").out
+    assert set(cluster_ips) <= set(re.findall(r"^Address: (\S+)$", looked_up, re.M))
+
+    def balanced():
+        status = cluster.json("service", "dual").get("status", {})
+        return [each["ip"] for each in status.get("loadBalancer", {}).get("ingress", [])]
+
+    outside = eventually_sync(balanced, 120)
+    assert families(outside) == ["IPv4", "IPv6"]
+
+    def is_greeted():
+        url = f"http://[{outside[1]}]/cgi-bin/index.cgi"
+        return "Hello" in cluster.on_control_plane("timeout", "2", "busybox", "wget", "-qO-", url).out
+
+    eventually_sync(is_greeted, 60)
+    cluster.apply(ISOLATED)
+    eventually_sync(lambda: not is_greeted(), 60)
+    for address in cluster_ips:
+        assert sum(answers(address).values()) == 20, "pods with the label are admitted in both families"
+
+
+def test_the_logs_of_containers_reach_the_collector(cluster):
+    image = re.search(r"image: (\S+)", EXAMPLE.read_text())[1]
+    cluster.steer("run", "talker", "--image", image, "--restart=Never", "--command", "--", "echo", "exported")
+    eventually_sync(lambda: cluster.logs.exists() and "exported\n" in cluster.logs.read_text(), 120)
+
+
+def test_etcd_is_the_store_and_the_controllers_have_the_grace_period(cluster):
+    processes = cluster.on_control_plane("ps", "-eww", "-o", "args").out
+    assert re.search(r"^\S*etcd --name=", processes, re.M) and " -m store " not in processes
+    assert "--node-monitor-grace-period=77 " in processes
+
+
+def test_certificates_are_listed_and_renewed_while_the_cluster_serves(cluster):
+    listed = cluster.manage("certificates", "list").out
+    assert re.search(r"^pki/apiserver.pem +kube-apiserver ", listed, re.M), listed
+    renewed = cluster.manage("certificates", "renew")
+    assert "pki/apiserver.pem renewed" in renewed.out and "ca.crt" not in renewed.out, renewed
+    cluster.steer("create", "configmap", "after-renewal")
