@@ -104,7 +104,7 @@ class ValidatingPolicies(AdmissionPlugin):
         failures: list[dict[str, Any]],
     ) -> errors.AdmissionDenied | None:
         """Do what a binding says about a violation; return the error if the write is rejected."""
-        actions = list(binding.spec.validation_actions)
+        actions = list(binding.validation_actions)
         rule = f"ValidatingAdmissionPolicy {policy.name!r} with binding {binding.name!r}"
         if AUDIT in actions:
             failures.append(

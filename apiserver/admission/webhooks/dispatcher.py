@@ -159,7 +159,7 @@ class MutatingWebhooks(Mutator):
             MutationStep(
                 str(webhook),
                 partial(self._run, webhook),
-                sees_later_changes=webhook.message.reinvocation_policy == IF_NEEDED,
+                sees_later_changes=webhook.reinvocation_policy == IF_NEEDED,
             )
             for webhook in self._dispatcher.find(write)
         ]

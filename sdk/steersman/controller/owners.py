@@ -30,13 +30,14 @@ def owned(owner: Any, child: M) -> M:
     """
     of, made = kinds.of(owner), type(child)()
     made.CopyFrom(child)
-    metadata: Any = made.metadata  # type: ignore[attr-defined]
+    obj: Any = made
+    metadata = obj.metadata
     if of.namespaced:
         metadata.namespace = metadata.namespace or owner.metadata.namespace
         if metadata.namespace != owner.metadata.namespace:
             raise ValueError(f"{of.singular} {key_of(owner)} cannot own {key_of(made)}, which is in another namespace")
     if not owner.metadata.uid:
         raise ValueError(f"{of.singular} {key_of(owner)} has no uid: read the owner from the apiserver or an informer")
-    if controller_of(made) is None:
+    if controller_of(obj) is None:
         metadata.owner_references.append(owned_by(owner, of.kind, of.api_version))
     return made

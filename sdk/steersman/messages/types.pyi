@@ -1,9 +1,9 @@
-"""Types in the generated stubs. They exist for type checkers only."""
+"""Types in the generated stubs, and protocols that several kinds satisfy. They exist for type checkers only."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Generic, Self, TypeAlias, TypeVar, overload
+from typing import Generic, Protocol, Self, TypeAlias, TypeVar, overload
 
 from google.protobuf.duration_pb2 import Duration
 from google.protobuf.internal import containers, well_known_types
@@ -11,10 +11,14 @@ from google.protobuf.message import Message
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import StringValue
 
+from steersman.core.v1 import Container, EphemeralContainerCommon
+from steersman.meta.v1 import ObjectMeta
+
 K = TypeVar("K", bound=bool | int | str)
 M = TypeVar("M", bound=Message)
 S = TypeVar("S", bound=bool | int | float | str | bytes)
 Written = TypeVar("Written")
+T_co = TypeVar("T_co", covariant=True)
 
 class Quantity(Message):
     value: str
@@ -49,6 +53,7 @@ class Time(Message, well_known_types.Timestamp):
 QuantityLike: TypeAlias = Quantity | StringValue | str | int | float | Decimal
 TimeLike: TypeAlias = Time | Timestamp | datetime
 DurationLike: TypeAlias = Duration | timedelta
+ContainerLike: TypeAlias = Container | EphemeralContainerCommon
 
 class ScalarMap(containers.ScalarMap[K, S]):
     def __or__(self, other: Mapping[K, S]) -> dict[K, S]: ...
@@ -70,3 +75,22 @@ class MessageList(containers.RepeatedCompositeFieldContainer[M], Generic[M, Writ
     def __setitem__(self, key: int, value: Written) -> None: ...  # type: ignore[override]
     def __add__(self, other: Iterable[Written]) -> list[M | Written]: ...
     def __radd__(self, other: Iterable[Written]) -> list[M | Written]: ...
+
+class Object(Protocol):
+    """An object of any kind."""
+    @property
+    def metadata(self) -> ObjectMeta: ...
+
+class StatusCondition(Protocol):
+    """A condition of any kind."""
+
+    type: str
+    status: str
+
+class HasConditions(Protocol[T_co]):
+    @property
+    def conditions(self) -> Sequence[T_co]: ...
+
+class HasStatus(Protocol[T_co]):
+    @property
+    def status(self) -> T_co: ...

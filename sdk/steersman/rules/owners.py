@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
 
+if TYPE_CHECKING:
+    from steersman.messages.types import Object
 
-def controller_of(obj: Any) -> OwnerReference | None:
+
+def controller_of(obj: Object) -> OwnerReference | None:
     """Return the reference to the object's managing controller; None without one."""
     return next((each for each in obj.metadata.owner_references if each.controller), None)
 

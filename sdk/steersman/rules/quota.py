@@ -5,11 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import quantity
 from steersman.rules.pods.pod_resources import combine
 from steersman.rules.pods.qos import BEST_EFFORT, qos_class
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Affinity, Container, PersistentVolumeClaim, Pod, PodSpec, ResourceQuota, Service
+    from steersman.messages.types import Quantity
 
 Usage = dict[str, Decimal]
 """Amounts by resource name of the quota."""
@@ -54,7 +58,7 @@ def usage(resource: str, obj: Any) -> Usage:
     return found
 
 
-def _of_pod(pod: Any) -> Usage:
+def _of_pod(pod: Pod) -> Usage:
     found: Usage = {"pods": Decimal(1)}
     for name, amount in pod_amounts(pod.spec, "requests").items():
         if name in _REQUESTS:
@@ -65,7 +69,7 @@ def _of_pod(pod: Any) -> Usage:
     return found
 
 
-def _of_service(service: Any) -> Usage:
+def _of_service(service: Service) -> Usage:
     spec = service.spec
     found: Usage = {}
     if spec.type in ("NodePort", "LoadBalancer"):
@@ -79,7 +83,7 @@ def _of_service(service: Any) -> Usage:
     return found
 
 
-def _of_claim(claim: Any) -> Usage:
+def _of_claim(claim: PersistentVolumeClaim) -> Usage:
     asked = _amount(claim.spec.resources.requests, "storage")
     found: Usage = {"requests.storage": asked}
     if claim.spec.storage_class_name:
@@ -89,14 +93,14 @@ def _of_claim(claim: Any) -> Usage:
     return found
 
 
-def _amount(amounts: Mapping[str, Any], name: str) -> Decimal:
+def _amount(amounts: Mapping[str, Quantity], name: str) -> Decimal:
     try:
         return quantity.parse(amounts[name].value) if name in amounts else Decimal(0)
     except quantity.QuantityError:
         return Decimal(0)
 
 
-def _part(container: Any, part: str) -> Usage:
+def _part(container: Container, part: str) -> Usage:
     amounts = getattr(container.resources, part)
     found = {name: _amount(amounts, name) for name in amounts}
     if part == "requests":
@@ -106,11 +110,11 @@ def _part(container: Any, part: str) -> Usage:
     return found
 
 
-def pod_amounts(spec: Any, part: str) -> Usage:
+def pod_amounts(spec: PodSpec, part: str) -> Usage:
     """Return the sum of a pod's "requests" or "limits", with overhead."""
     containers = [_part(container, part) for container in spec.containers]
     inits = [(_part(container, part), container.restart_policy == "Always") for container in spec.init_containers]
-    found: Usage = combine(containers, inits)
+    found = combine(containers, inits)
     for name in getattr(spec.resources, part):
         # Pod-level resources take precedence over those of the containers.
         found[name] = _amount(getattr(spec.resources, part), name)
@@ -120,7 +124,7 @@ def pod_amounts(spec: Any, part: str) -> Usage:
     return found
 
 
-def unsaid(pod: Any, names: Iterable[str]) -> list[str]:
+def unsaid(pod: Pod, names: Iterable[str]) -> list[str]:
     """Return the resources of a quota that at least one container of the pod does not specify."""
     missing: list[str] = []
     for name in names:
@@ -155,7 +159,7 @@ def kinds_of(names: Iterable[str]) -> set[str]:
     return found
 
 
-def applies(quota: Any, resource: str, obj: Any) -> bool:
+def applies(quota: ResourceQuota, resource: str, obj: Any) -> bool:
     """Return whether a quota counts an object. A quota with scopes counts only pods that match all of them."""
     scopes = [(scope, "Exists", frozenset[str]()) for scope in quota.spec.scopes]
     scopes += [
@@ -168,10 +172,10 @@ def applies(quota: Any, resource: str, obj: Any) -> bool:
     return all(_within(obj, *scope) for scope in scopes)
 
 
-def _within(pod: Any, scope: str, operator: str, values: frozenset[str]) -> bool:
+def _within(pod: Pod, scope: str, operator: str, values: frozenset[str]) -> bool:
     spec = pod.spec
     if scope in ("Terminating", "NotTerminating"):
-        return bool(spec.HasField("active_deadline_seconds")) == (scope == "Terminating")
+        return spec.HasField("active_deadline_seconds") == (scope == "Terminating")
     if scope in ("BestEffort", "NotBestEffort"):
         return (qos_class(spec) == BEST_EFFORT) == (scope == "BestEffort")
     if scope == "PriorityClass":
@@ -184,7 +188,7 @@ def _within(pod: Any, scope: str, operator: str, values: frozenset[str]) -> bool
     return False
 
 
-def _looks_elsewhere(affinity: Any) -> bool:
+def _looks_elsewhere(affinity: Affinity) -> bool:
     for part in (affinity.pod_affinity, affinity.pod_anti_affinity):
         terms = list(part.required_during_scheduling_ignored_during_execution)
         terms += [each.pod_affinity_term for each in part.preferred_during_scheduling_ignored_during_execution]
@@ -193,7 +197,7 @@ def _looks_elsewhere(affinity: Any) -> bool:
     return False
 
 
-def counted(quota: Any, objects: Iterable[tuple[str, Any]]) -> Usage:
+def counted(quota: ResourceQuota, objects: Iterable[tuple[str, Any]]) -> Usage:
     """Return the usage of each resource of a quota. Objects are given with the qualified plural of their kind."""
     used: Usage = {name: Decimal(0) for name in quota.spec.hard}
     for resource, obj in objects:

@@ -8,9 +8,12 @@ label.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.meta.v1 import LabelSelector
 
 IN, NOT_IN, EXISTS, DOES_NOT_EXIST, GREATER, LESS = "In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"
 
@@ -160,7 +163,7 @@ def parse(text: str) -> Selector:
             raise SelectorError(text, f"expected a comma before {tokens[position - 1]!r}")
 
 
-def _rest(text: str, key: str, take: Any, peek: Any) -> Requirement:
+def _rest(text: str, key: str, take: Callable[[], str], peek: Callable[[], list[str]]) -> Requirement:
     following = peek()
     if not following or following == [","]:
         return requirement(key, EXISTS)
@@ -183,7 +186,7 @@ def _rest(text: str, key: str, take: Any, peek: Any) -> Requirement:
     raise SelectorError(text, f"unknown operator {operator!r}")
 
 
-def _value(take: Any, peek: Any) -> str:
+def _value(take: Callable[[], str], peek: Callable[[], list[str]]) -> str:
     """Return a value; it may be empty, as in `a=` or `a in (b,)`."""
     return "" if peek() in ([], [","], [")"]) else str(take())
 
@@ -201,7 +204,7 @@ def _tokens(text: str) -> list[str]:
     return tokens
 
 
-def of_message(message: Any) -> Selector:
+def of_message(message: LabelSelector) -> Selector:
     """Return the selector of a `LabelSelector` message; an empty one matches everything.
 
     Raises:
@@ -212,7 +215,7 @@ def of_message(message: Any) -> Selector:
     return Selector(tuple(requirements))
 
 
-def selector_of(message: Any, present: bool) -> Selector:
+def selector_of(message: LabelSelector, present: bool) -> Selector:
     """Return the selector of a LabelSelector; absent and invalid ones select nothing."""
     if not present:
         return NOTHING

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.admission.matcher import Matcher, of_resources
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import (
+        MutatingAdmissionPolicyBinding,
+        MutatingAdmissionPolicyBindingSpec,
+        ParamRef,
+        ValidatingAdmissionPolicyBinding,
+        ValidatingAdmissionPolicyBindingSpec,
+    )
 
 
 @dataclass(frozen=True)
@@ -20,12 +30,17 @@ class Binding:
     """
 
     name: str
-    spec: Any
-    parameters: Any | None
+    spec: MutatingAdmissionPolicyBindingSpec | ValidatingAdmissionPolicyBindingSpec
+    parameters: ParamRef | None
     matcher: Matcher | None
 
+    @property
+    def validation_actions(self) -> Sequence[str]:
+        """The actions on a violation; empty for a mutating policy."""
+        return getattr(self.spec, "validation_actions", ())
+
     @classmethod
-    def of(cls, obj: Any) -> Binding:
+    def of(cls, obj: MutatingAdmissionPolicyBinding | ValidatingAdmissionPolicyBinding) -> Binding:
         """Return the binding of an object."""
         resources = obj.spec.match_resources if obj.spec.HasField("match_resources") else None
         matcher = of_resources(resources, is_binding=True) if resources is not None else None

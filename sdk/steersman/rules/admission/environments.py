@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import lru_cache
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf import descriptor_pool
 
@@ -29,6 +29,10 @@ from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.cel.environment import DYNAMIC, Environment, Values
 from steersman.rules.cel.field_names import FieldNames
 from steersman.rules.cel.functions.authorizer import AccessQuestion
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor
+    from google.protobuf.message import Message
 
 Decide = Callable[[AccessQuestion], str | None]
 
@@ -48,7 +52,7 @@ def _common_names() -> FieldNames:
 
 
 @lru_cache(maxsize=_KINDS_MAX)
-def _names_of(descriptor: Any, parameters: Any) -> FieldNames:
+def _names_of(descriptor: Descriptor | None, parameters: Descriptor | None) -> FieldNames:
     """Return the message types for a kind. Custom resources have some of their own, which can change."""
     known = descriptor_pool.Default()
     for each in (descriptor, parameters):
@@ -64,7 +68,13 @@ def _names_of(descriptor: Any, parameters: Any) -> FieldNames:
 
 
 @lru_cache(maxsize=_KINDS_MAX)
-def environment(descriptor: Any, parameters: Any, literals: Any = None, *, has_parameters: bool = False) -> Environment:
+def environment(
+    descriptor: Descriptor | None,
+    parameters: Descriptor | None,
+    literals: Descriptor | None = None,
+    *,
+    has_parameters: bool = False,
+) -> Environment:
     """Return the environment for a type of objects.
 
     Args:
@@ -89,7 +99,7 @@ def environment(descriptor: Any, parameters: Any, literals: Any = None, *, has_p
 def values(
     environment: Environment,
     request: ReviewedRequest,
-    parameters: Any,
+    parameters: Message | None,
     *,
     is_typed: bool,
     needed: frozenset[str],
@@ -115,7 +125,7 @@ def values(
 
 
 def _found(
-    names: FieldNames, request: ReviewedRequest, parameters: Any, *, is_typed: bool, needed: frozenset[str]
+    names: FieldNames, request: ReviewedRequest, parameters: Message | None, *, is_typed: bool, needed: frozenset[str]
 ) -> Mapping[str, Any]:
     found: dict[str, Any] = {}
     for name in needed:
@@ -155,6 +165,6 @@ VARIABLES = frozenset({*_VALUES, "params"})
 """The names of all variables."""
 
 
-def plain(obj: Any) -> Mapping[str, Any]:
+def plain(obj: Message) -> Mapping[str, Any]:
     """Return an object as plain data, with `apiVersion` and `kind` if it is of a kind."""
     return codec.encode_object(obj) if hasattr(obj, "metadata") else codec.encode(obj)

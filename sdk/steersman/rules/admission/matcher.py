@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.kinds import Kind
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.selectors import EVERYTHING, Selector, of_message
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import MatchResources, NamedRuleWithOperations, RuleWithOperations
+    from steersman.meta.v1 import LabelSelector
 
 ALL = "*"
 EXACT = "Exact"
@@ -20,11 +24,11 @@ class Matcher:
 
     def __init__(
         self,
-        rules: Iterable[Any] | None,
+        rules: Iterable[NamedRuleWithOperations | RuleWithOperations] | None,
         *,
-        excluded: Iterable[Any] = (),
-        namespace_selector: Any = None,
-        object_selector: Any = None,
+        excluded: Iterable[NamedRuleWithOperations] = (),
+        namespace_selector: LabelSelector | None = None,
+        object_selector: LabelSelector | None = None,
         match_policy: str = "",
     ) -> None:
         """Create a matcher.
@@ -61,14 +65,14 @@ class Matcher:
             return False
         return self._selects_namespace(request) and self._selects_object(request)
 
-    def _any(self, rules: Sequence[tuple[Sequence[str], Any]], request: ReviewedRequest) -> bool:
+    def _any(self, rules: Sequence[tuple[Sequence[str], RuleWithOperations]], request: ReviewedRequest) -> bool:
         return any(
             (not names or request.name in names)
             and self._covers(rule, request.kind, request.subresource, request.operation)
             for names, rule in rules
         )
 
-    def _covers(self, each: Any, kind: Kind, subresource: str, operation: str) -> bool:
+    def _covers(self, each: RuleWithOperations, kind: Kind, subresource: str, operation: str) -> bool:
         rule = each.rule
         return (
             (ALL in each.operations or operation in each.operations)
@@ -101,7 +105,7 @@ class Matcher:
         return self._objects is None or any(self._objects.matches(labels) for labels in _labels(request))
 
 
-def of_resources(message: Any, *, is_binding: bool = False) -> Matcher:
+def of_resources(message: MatchResources, *, is_binding: bool = False) -> Matcher:
     """Return the matcher of a `MatchResources`. In a binding, no rules mean all requests."""
     return Matcher(
         None if is_binding and not message.resource_rules else message.resource_rules,
@@ -120,7 +124,7 @@ def covers_resource(pattern: str, plural: str, subresource: str) -> bool:
     return wanted_subresource in (ALL, subresource) if slash else not subresource
 
 
-def exact_kinds(rules: Iterable[Any]) -> list[tuple[Kind, str]]:
+def exact_kinds(rules: Iterable[NamedRuleWithOperations | RuleWithOperations]) -> list[tuple[Kind, str]]:
     """Return the kinds that rules name without "*", each with its subresource."""
     found: dict[tuple[str, str], tuple[Kind, str]] = {}
     for _, each in map(_split, rules):
@@ -133,7 +137,7 @@ def exact_kinds(rules: Iterable[Any]) -> list[tuple[Kind, str]]:
     return list(found.values())
 
 
-def has_wildcards(rules: Iterable[Any]) -> bool:
+def has_wildcards(rules: Iterable[NamedRuleWithOperations | RuleWithOperations]) -> bool:
     """Return whether rules can match kinds that they do not name."""
     return any(
         ALL in each.rule.api_groups or ALL in each.rule.api_versions or any(ALL in name for name in each.rule.resources)
@@ -141,13 +145,13 @@ def has_wildcards(rules: Iterable[Any]) -> bool:
     )
 
 
-def _selector(message: Any) -> Selector | None:
+def _selector(message: LabelSelector | None) -> Selector | None:
     """Return the selector of a `LabelSelector`; None: it selects everything."""
     selector = of_message(message) if message is not None else EVERYTHING
     return None if selector == EVERYTHING else selector
 
 
-def _split(rule: Any) -> tuple[Sequence[str], Any]:
+def _split(rule: Any) -> tuple[Sequence[str], RuleWithOperations]:
     """Return the names of objects and the `RuleWithOperations` of a rule."""
     if "rule_with_operations" in rule.DESCRIPTOR.fields_by_name:
         return rule.resource_names, rule.rule_with_operations

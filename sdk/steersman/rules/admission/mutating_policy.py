@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf.message import Message
 from typing_extensions import override
@@ -18,9 +18,12 @@ from steersman.rules.admission.match_conditions import MatchCondition
 from steersman.rules.admission.policy import Policy
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler
-from steersman.rules.cel.environment import Expression, Type
+from steersman.rules.cel.environment import Expression, Type, Values
 from steersman.rules.cel.field_names import FieldNames
 from steersman.rules.validation.admission.admission_policy import JSON_PATCH
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import MutatingAdmissionPolicySpec
 
 PATCH = Type.List(Type(JsonPatch.DESCRIPTOR.full_name))
 
@@ -45,6 +48,7 @@ class _Changes:
 class MutatingPolicy(Policy[_Changes]):
     """A policy, compiled for each kind when a request for it comes."""
 
+    spec: MutatingAdmissionPolicySpec
     has_literals = True
 
     @override
@@ -67,7 +71,7 @@ class MutatingPolicy(Policy[_Changes]):
         """Number of mutations."""
         return len(self.spec.mutations)
 
-    def applies(self, request: ReviewedRequest, decide: Decide, parameters: Any = None) -> bool:
+    def applies(self, request: ReviewedRequest, decide: Decide, parameters: Message | None = None) -> bool:
         """Return whether the match conditions hold.
 
         Raises:
@@ -76,7 +80,9 @@ class MutatingPolicy(Policy[_Changes]):
         changes, known = self._known(request, parameters)
         return match_conditions.hold(changes.conditions, known, decide)
 
-    def mutation(self, index: int, request: ReviewedRequest, decide: Decide, parameters: Any = None) -> Mutation:
+    def mutation(
+        self, index: int, request: ReviewedRequest, decide: Decide, parameters: Message | None = None
+    ) -> Mutation:
         """Return one change, for the object as the changes before it left it.
 
         Raises:
@@ -88,7 +94,7 @@ class MutatingPolicy(Policy[_Changes]):
             patch_type, _plain(expression.evaluate(known, decide=decide), changes.compiler.environment.names)
         )
 
-    def _known(self, request: ReviewedRequest, parameters: Any) -> tuple[_Changes, Any]:
+    def _known(self, request: ReviewedRequest, parameters: Message | None) -> tuple[_Changes, Values]:
         changes, is_typed = self.compiled_for(request)
         compiler = changes.compiler
         known = values(compiler.environment, request, parameters, is_typed=is_typed, needed=compiler.variables)

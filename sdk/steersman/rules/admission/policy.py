@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING
 
 from typing_extensions import override
 
 from steersman.rules.admission.matcher import Matcher, of_resources
 from steersman.rules.admission.reviewer import Compiled, Reviewer
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import MutatingAdmissionPolicy, ParamKind, ValidatingAdmissionPolicy
 
 
 class Policy(Reviewer[Compiled]):
@@ -18,7 +21,7 @@ class Policy(Reviewer[Compiled]):
         spec: its spec.
     """
 
-    def __init__(self, obj: Any) -> None:
+    def __init__(self, obj: MutatingAdmissionPolicy | ValidatingAdmissionPolicy) -> None:
         self.spec = obj.spec
         super().__init__(obj.metadata.name, obj.spec.match_constraints.resource_rules, obj.spec.failure_policy)
 
@@ -29,5 +32,5 @@ class Policy(Reviewer[Compiled]):
 
     @cached_property
     @override
-    def parameter_kind(self) -> Any | None:
+    def parameter_kind(self) -> ParamKind | None:
         return self.spec.param_kind if self.spec.HasField("param_kind") else None

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.admission.v1.admission_request_pb2 import AdmissionRequest
 from steersman.kinds import Kind
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Namespace
 
 CREATE, UPDATE, DELETE, CONNECT = "CREATE", "UPDATE", "DELETE", "CONNECT"
 
@@ -45,12 +48,12 @@ class ReviewedRequest:
     groups: tuple[str, ...] = ()
     user_uid: str = ""
     user_extra: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    read_namespace: Callable[[], Any | None] = lambda: None
+    read_namespace: Callable[[], Namespace | None] = lambda: None
     dry_run: bool = False
-    converted: dict[Any, Any] = field(default_factory=dict)
+    converted: dict[tuple[object, ...], Any] = field(default_factory=dict)
 
     @cached_property
-    def namespace_object(self) -> Any | None:
+    def namespace_object(self) -> Namespace | None:
         """The namespace; None for objects without one."""
         return self.read_namespace()
 

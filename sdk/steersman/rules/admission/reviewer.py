@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from steersman import kinds
 from steersman.errors import FieldViolation
@@ -13,6 +13,12 @@ from steersman.rules.admission.match_conditions import MatchCondition
 from steersman.rules.admission.matcher import Matcher, exact_kinds, has_wildcards
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.cel.environment import BOOL, Environment, EvaluationError, Expression, ExpressionError, Type
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor
+
+    from steersman.admissionregistration.v1 import MatchCondition as MatchConditionMessage
+    from steersman.admissionregistration.v1 import NamedRuleWithOperations, ParamKind, RuleWithOperations, Variable
 
 IGNORE = "Ignore"
 # Types are checked for this many of the kinds that a policy names.
@@ -57,7 +63,7 @@ class Compiler:
             self.violations.append(FieldViolation(field, str(error)))
             return None
 
-    def conditions(self, field: str, messages: Iterable[Any]) -> list[MatchCondition]:
+    def conditions(self, field: str, messages: Iterable[MatchConditionMessage]) -> list[MatchCondition]:
         """Compile match conditions."""
         found = []
         for index, each in enumerate(messages):
@@ -66,7 +72,7 @@ class Compiler:
                 found.append(MatchCondition(each.name, expression))
         return found
 
-    def define(self, field: str, variables: Iterable[Any]) -> None:
+    def define(self, field: str, variables: Iterable[Variable]) -> None:
         """Compile variables, each of which can use the ones before it."""
         for index, each in enumerate(variables):
             expression = self.compile(f"{field}[{index}].expression", each.expression)
@@ -86,7 +92,9 @@ class Reviewer(ABC, Generic[Compiled]):
     has_literals = False
     """True if expressions can contain `Object{...}`, which needs the type of the object."""
 
-    def __init__(self, name: str, rules: Iterable[Any], failure_policy: str) -> None:
+    def __init__(
+        self, name: str, rules: Iterable[NamedRuleWithOperations | RuleWithOperations], failure_policy: str
+    ) -> None:
         self.name = name
         self.rules = list(rules)
         self.ignores_failures = failure_policy == IGNORE
@@ -98,7 +106,7 @@ class Reviewer(ABC, Generic[Compiled]):
         """The requests that it is for."""
 
     @property
-    def parameter_kind(self) -> Any | None:
+    def parameter_kind(self) -> ParamKind | None:
         """The `ParamKind` of a policy with parameters."""
         return None
 
@@ -166,7 +174,7 @@ class Reviewer(ABC, Generic[Compiled]):
             warnings += [(each.field, f"{shown}: {each.description}") for each in typed.violations]
         return ([], warnings) if fits_one else (first, [])
 
-    def _compiler(self, descriptor: Any, *, is_typed: bool = True) -> Compiler:
+    def _compiler(self, descriptor: Descriptor | None, *, is_typed: bool = True) -> Compiler:
         """Return a compiler for a type of objects; None: any type. Objects can be plain data all the same."""
         wanted, parameters = self.parameter_kind, None
         if wanted is not None:

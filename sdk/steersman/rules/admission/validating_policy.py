@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.admission import match_conditions
 from steersman.rules.admission.environments import Decide, values
@@ -14,6 +14,11 @@ from steersman.rules.admission.policy import Policy
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler
 from steersman.rules.cel.environment import BOOL, NULL, STRING, Budget, Environment, EvaluationError, Expression
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.admissionregistration.v1 import ValidatingAdmissionPolicySpec
 
 MESSAGE_CHARACTERS_MAX = 5 * 1024
 INVALID = "Invalid"
@@ -71,6 +76,8 @@ class _Rules:
 class ValidatingPolicy(Policy[_Rules]):
     """A policy, compiled for each kind when a request for it comes."""
 
+    spec: ValidatingAdmissionPolicySpec
+
     def compile(self, compiler: Compiler) -> _Rules:
         """Compile all expressions; see `Policy`."""
         spec = self.spec
@@ -87,15 +94,15 @@ class ValidatingPolicy(Policy[_Rules]):
                 message = each.message.strip() or f"failed expression: {' '.join(each.expression.split())}"
                 validations.append(_Validation(expression, message, each.reason or INVALID, text))
         annotations = []
-        for index, each in enumerate(spec.audit_annotations):
+        for index, annotation in enumerate(spec.audit_annotations):
             value = compiler.compile(
-                f"spec.auditAnnotations[{index}].valueExpression", each.value_expression, (STRING, NULL)
+                f"spec.auditAnnotations[{index}].valueExpression", annotation.value_expression, (STRING, NULL)
             )
             if value is not None:
-                annotations.append((each.key, value))
+                annotations.append((annotation.key, value))
         return _Rules(compiler.environment, conditions, validations, annotations, compiler.variables)
 
-    def evaluate(self, request: ReviewedRequest, decide: Decide, parameters: Any = None) -> Verdict:
+    def evaluate(self, request: ReviewedRequest, decide: Decide, parameters: Message | None = None) -> Verdict:
         """Return what the policy says about a request that it matches.
 
         Args:
@@ -146,7 +153,7 @@ class ValidatingPolicy(Policy[_Rules]):
             verdict.violations.append(PolicyViolation(index, message, is_error=True))
 
 
-def _one_line(text: Any) -> str:
+def _one_line(text: object) -> str:
     """Return a message, or "" if it cannot be one."""
     message = str(text).strip()
     return "" if "\n" in message or len(message) > MESSAGE_CHARACTERS_MAX else message

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING
 
 from typing_extensions import override
 
@@ -16,6 +16,14 @@ from steersman.rules.admission.matcher import Matcher
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.admission.reviewer import Compiler, Reviewer
 from steersman.rules.cel.environment import EvaluationError
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import (
+        MutatingWebhook,
+        MutatingWebhookConfiguration,
+        ValidatingWebhook,
+        ValidatingWebhookConfiguration,
+    )
 
 # Nodes report here, and system components run here. Without them no webhook could come back.
 SYSTEM_NAMESPACES = frozenset({"kube-system", "kube-node-lease"})
@@ -35,18 +43,23 @@ class Webhook(Reviewer[_Conditions]):
         message: the `ValidatingWebhook` or `MutatingWebhook`.
     """
 
-    def __init__(self, configuration: str, message: Any) -> None:
+    def __init__(self, configuration: str, message: MutatingWebhook | ValidatingWebhook) -> None:
         self.configuration = configuration
         self.message = message
         super().__init__(message.name, message.rules, message.failure_policy)
 
     @classmethod
-    def all_of(cls, obj: Any) -> list[Webhook]:
+    def all_of(cls, obj: MutatingWebhookConfiguration | ValidatingWebhookConfiguration) -> list[Webhook]:
         """Return the webhooks of a configuration."""
         return [cls(f"{obj.DESCRIPTOR.name} {obj.metadata.name!r}", each) for each in obj.webhooks]
 
     def __str__(self) -> str:
         return f"webhook {self.name!r} of {self.configuration}"
+
+    @property
+    def reinvocation_policy(self) -> str:
+        """The policy of a mutating webhook; empty for a validating one."""
+        return getattr(self.message, "reinvocation_policy", "")
 
     @cached_property
     def matcher(self) -> Matcher:

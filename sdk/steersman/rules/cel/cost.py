@@ -15,7 +15,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from google.protobuf.message import Message
 
@@ -119,17 +118,17 @@ class CostEstimate:
         return 0
 
 
-def size_of(values: Mapping[str, Any]) -> int:
+def size_of(values: Mapping[str, object]) -> int:
     """Return the approximate size of values in bytes."""
     return sum(_size(value) for value in values.values())
 
 
-def measure(values: Mapping[str, Any]) -> Measure:
+def measure(values: Mapping[str, object]) -> Measure:
     """Return size and longest list of values, by a walk through all of them."""
     return Measure(size_of(values), max((_longest(value) for value in values.values()), default=0))
 
 
-def _size(value: Any) -> int:
+def _size(value: object) -> int:
     if isinstance(value, EncodedMessage):
         return len(value.SerializePartialToString())
     if isinstance(value, Message):
@@ -143,7 +142,7 @@ def _size(value: Any) -> int:
     return _SCALAR_BYTES
 
 
-def _longest(value: Any) -> int:
+def _longest(value: object) -> int:
     if isinstance(value, EncodedMessage):
         value = value.decode()
     if isinstance(value, Message):

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.expression.v1.values_pb2 import JsonPatch
 from steersman.messages import codec
 from steersman.rules.cel.errors import ExpressionError
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor
 
 _LITERAL = re.compile(
     r""""(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?<![\w.])(?P<name>JSONPatch|Object(?:\.[A-Za-z_]\w*)*)(?=\s*\{)"""
@@ -40,7 +43,7 @@ class Source:
         return line, max(1, column - sum(on_line))
 
 
-def resolve(text: str, descriptor: Any | None) -> Source:
+def resolve(text: str, descriptor: Descriptor | None) -> Source:
     """Put the names of messages into an expression.
 
     Args:
@@ -69,7 +72,7 @@ def resolve(text: str, descriptor: Any | None) -> Source:
     return Source("".join([*parts, text[end:]]), tuple(shifts))
 
 
-def _type_of(name: str, descriptor: Any, text: str, offset: int) -> str:
+def _type_of(name: str, descriptor: Descriptor, text: str, offset: int) -> str:
     """Return the message type of a name such as `Object.spec.template`."""
     here = descriptor
     for part in name.split(".")[1:]:

@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from itertools import chain, count
-from typing import Any, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
 from google.protobuf.message import DecodeError
@@ -25,6 +25,9 @@ from steersman.messages import exact_values
 from steersman.meta.v1 import annotations_pb2
 from steersman.rules.crd_descriptors import service_names
 from steersman.rules.crd_schema.schema import LIST_TYPE, MAP_KEYS, MAP_TYPE, PRESERVE, Form, Schema, form
+
+if TYPE_CHECKING:
+    from steersman.apiextensions.v1 import CustomResourceDefinitionSpec, CustomResourceDefinitionVersion
 
 _F = FieldDescriptorProto
 _META = ".steersman.meta.v1."
@@ -57,7 +60,9 @@ _VALUES: dict[Form, tuple[int, str]] = {
 }
 
 
-def proto_file(spec: Any, version: str, schema: Schema, previous: Sequence[FileDescriptorProto]) -> FileDescriptorProto:
+def proto_file(
+    spec: CustomResourceDefinitionSpec, version: str, schema: Schema, previous: Sequence[FileDescriptorProto]
+) -> FileDescriptorProto:
     """Return the file of a version.
 
     Args:
@@ -81,12 +86,12 @@ def proto_file(spec: Any, version: str, schema: Schema, previous: Sequence[FileD
     return made
 
 
-def numbers_of(version: Any) -> FileDescriptorProto:
+def numbers_of(version: CustomResourceDefinitionVersion) -> FileDescriptorProto:
     """Return the file with the numbers that a version's fields must have."""
     return FileDescriptorProto.FromString(version.schema.field_numbers)
 
 
-def number_problems(version: Any, path: str) -> Iterator[FieldViolation]:
+def number_problems(version: CustomResourceDefinitionVersion, path: str) -> Iterator[FieldViolation]:
     """Yield what is wrong with the numbers that a client has chosen."""
     try:
         file = numbers_of(version)
@@ -346,7 +351,7 @@ def _add_envelopes(made: FileDescriptorProto, kind: str) -> None:
                 field.type_name = type_name
 
 
-def _add_service(made: FileDescriptorProto, spec: Any, version: str, kind: str) -> None:
+def _add_service(made: FileDescriptorProto, spec: CustomResourceDefinitionSpec, version: str, kind: str) -> None:
     service = made.service.add(name=service_names.service(spec.names))
     resource: Any = service.options.Extensions[cast(Any, annotations_pb2.resource)]
     resource.group, resource.version, resource.kind = spec.group, version, spec.names.kind

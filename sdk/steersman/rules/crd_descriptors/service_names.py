@@ -7,7 +7,10 @@ The package is group and version. The service is the plural with the capitals of
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.apiextensions.v1 import CustomResourceDefinitionNames
 
 # Packages of this system and its libraries. A custom service there could replace a built-in one.
 RESERVED = ("google", "grpc", "steersman")
@@ -23,7 +26,7 @@ def message(kind: str) -> str:
     return _identifier(kind)
 
 
-def service(names: Any) -> str:
+def service(names: CustomResourceDefinitionNames) -> str:
     """Return the name of the service of a kind, without its package."""
     kind, plural = message(names.kind), _identifier(names.plural)
     common = 0

@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf.message import Message
 
 from steersman.messages import codec, exact_values
 from steersman.rules.crd_schema.schema import Form, Schema, form, schema_of_entry
+
+if TYPE_CHECKING:
+    pass
 
 
 def has_defaults(schema: Schema) -> bool:
@@ -57,7 +60,7 @@ class Defaults:
             if has_defaults(inner) and (field := _field(message, name, inner)) is not None
         ]
 
-    def apply(self, message: Any) -> None:
+    def apply(self, message: Message) -> None:
         """Set the absent fields that have a default. `[]`, `{}` and a `null` that the schema allows are values."""
         for field in self._fields:
             value = getattr(message, field.name)
@@ -88,7 +91,7 @@ def _without_nulls(items: Any, note: str) -> Any:
     return [item for index, item in enumerate(items) if str(index) not in nulls]
 
 
-def _note(message: Any, number: int) -> str:
+def _note(message: Message, number: int) -> str:
     return str(exact_values.notes_of(message).get(number, "")) if exact_values.has_notes(message.DESCRIPTOR) else ""
 
 
@@ -113,7 +116,7 @@ def _field(message: type[Message], name: str, schema: Schema) -> _Field | None:
     return _Field(field.name, codec.is_map(field), field.is_repeated, default, field.number, present, inner, raw)
 
 
-def only_field(message: type[Message], name: str, value: Any) -> Message:
+def only_field(message: type[Message], name: str, value: object) -> Message:
     """Return a message that sets one field when it is merged into another message."""
     made = codec.decode(message, {name: value}, on_unknown=lambda _: None, is_part=True)
     if exact_values.has_notes(made.DESCRIPTOR):

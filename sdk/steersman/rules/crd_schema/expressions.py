@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf import duration_pb2, timestamp_pb2
 from google.protobuf.message import Message
@@ -35,6 +35,9 @@ from steersman.rules.cel.environment import (
 from steersman.rules.cel.field_names import FieldNames, identifier
 from steersman.rules.crd_schema import rule_values
 from steersman.rules.crd_schema.schema import LIST_TYPE, MAP_KEYS, VALIDATIONS, Schema, has_expressions
+
+if TYPE_CHECKING:
+    pass
 
 _UNSET = object()
 _OLD, _OLD_LISTED = "oldSelf", "oldSelf__listed"

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf.message import Message
 
 from steersman.messages import codec
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import FieldDescriptor
 
 _RAW = "steersman.meta.v1.RawExtension"
 _PATH = re.compile(r"(?:\.[A-Za-z_][\w-]*)+")
@@ -35,26 +38,26 @@ def value_at(names: tuple[str, ...], obj: Any) -> Any:
     return obj
 
 
-def _is_free(obj: Any, found: Any) -> bool:
+def _is_free(obj: Message, found: tuple[object, FieldDescriptor] | None) -> bool:
     """Return whether the rest of a path leads into JSON or a map, where fields have no descriptors."""
     if found is None:
         return any(codec.semantics(field).other_fields for field in obj.DESCRIPTOR.fields)
     return codec.is_map(found[1]) or getattr(found[1].message_type, "full_name", "") == _RAW
 
 
-def _plain_at(names: tuple[str, ...], data: Any) -> Any:
+def _plain_at(names: tuple[str, ...], data: object) -> Any:
     for name in names:
         data = data.get(name) if isinstance(data, dict) else None
     return data
 
 
-def count_at(names: tuple[str, ...], obj: Any) -> int:
+def count_at(names: tuple[str, ...], obj: Message) -> int:
     """Return a number of replicas; 0 if the field is not set, or holds something else."""
     value = value_at(names, obj)
     return value if type(value) is int and -(2**31) <= value < 2**31 else 0
 
 
-def text_at(names: tuple[str, ...], obj: Any) -> str:
+def text_at(names: tuple[str, ...], obj: Message) -> str:
     """Return the value of a field as field selectors compare it; empty if it is not set."""
     value = value_at(names, obj)
     if value is None:
@@ -62,7 +65,7 @@ def text_at(names: tuple[str, ...], obj: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def set_at(names: tuple[str, ...], obj: Any, value: Any) -> None:
+def set_at(names: tuple[str, ...], obj: Message, value: object) -> None:
     """Set a field of a message.
 
     Raises:
@@ -84,7 +87,7 @@ def set_at(names: tuple[str, ...], obj: Any, value: Any) -> None:
         setattr(obj, found[1].name, value)
 
 
-def _with(data: Any, names: list[str], value: Any) -> Any:
+def _with(data: object, names: list[str], value: object) -> object:
     if not names:
         return value
     known = data if isinstance(data, dict) else {}

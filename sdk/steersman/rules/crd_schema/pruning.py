@@ -8,16 +8,20 @@ removed too; messages cannot hold any.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.messages import codec, exact_values
 from steersman.rules.crd_schema.defaults import only_field
 from steersman.rules.crd_schema.schema import EMBEDDED, PRESERVE, Form, Schema, form, schema_of_entry
 
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import FieldDescriptor
+    from google.protobuf.message import Message
+
 _OF_EVERY_OBJECT = ("apiVersion", "kind", "metadata")
 
 
-def prune(obj: Any, schema: Schema) -> None:
+def prune(obj: Message, schema: Schema) -> None:
     """Prune an object, and drop its outdated notes. Fields of other versions stay.
 
     Raises:
@@ -27,7 +31,7 @@ def prune(obj: Any, schema: Schema) -> None:
     _prune(obj, {name: inner for name, inner in properties.items() if name not in _OF_EVERY_OBJECT})
 
 
-def _prune(message: Any, properties: Mapping[str, Schema]) -> None:
+def _prune(message: Message, properties: Mapping[str, Schema]) -> None:
     if exact_values.has_notes(message.DESCRIPTOR) and exact_values.notes_of(message):
         _prune_noted(message, properties)
     for field, value in message.ListFields():
@@ -44,10 +48,10 @@ def _prune(message: Any, properties: Mapping[str, Schema]) -> None:
             _prune_json(message, field, schema)
 
 
-def _prune_noted(message: Any, properties: Mapping[str, Schema]) -> None:
+def _prune_noted(message: Message, properties: Mapping[str, Schema]) -> None:
     notes = exact_values.notes_of(message)
     for number in list(notes):
-        field = message.DESCRIPTOR.fields_by_number.get(number)
+        field: Any = message.DESCRIPTOR.fields_by_number.get(number)
         if field is None:
             continue
         if field.json_name not in properties:
@@ -62,14 +66,14 @@ def _prune_noted(message: Any, properties: Mapping[str, Schema]) -> None:
             _renew_note(message, field, value)
 
 
-def _prune_json(message: Any, field: Any, schema: Schema) -> None:
+def _prune_json(message: Message, field: FieldDescriptor, schema: Schema) -> None:
     value = codec.encode_field(message, field)
     kept = pruned(value, schema)
     if kept != value:
         _set(message, field, kept)
 
 
-def _set(message: Any, field: Any, value: Any) -> None:
+def _set(message: Message, field: FieldDescriptor, value: object) -> None:
     message.ClearField(field.name)
     if value is not exact_values.ABSENT:
         message.MergeFrom(only_field(type(message), field.json_name, value))
@@ -77,7 +81,7 @@ def _set(message: Any, field: Any, value: Any) -> None:
         _renew_note(message, field, value)
 
 
-def _renew_note(message: Any, field: Any, value: Any) -> None:
+def _renew_note(message: Message, field: FieldDescriptor, value: object) -> None:
     """Give a field the note that decoding its value gives it, so that equal documents are equal messages."""
     notes = exact_values.notes_of(message)
     if value is exact_values.ABSENT:
@@ -90,7 +94,7 @@ def _renew_note(message: Any, field: Any, value: Any) -> None:
         del notes[field.number]
 
 
-def _for_null(schema: Schema) -> Any:
+def _for_null(schema: Schema) -> object:
     """Return the value that takes the place of a null; `ABSENT` if there is none."""
     if schema.get("nullable"):
         return None

@@ -241,5 +241,5 @@ class _Checker:
                 yield from self.check(part, f"{path}.{junctor}[{index}]", depth + 1, in_junctor=True)
 
 
-def _is_list_of_strings(value: Any) -> bool:
+def _is_list_of_strings(value: object) -> bool:
     return isinstance(value, list) and all(isinstance(each, str) for each in value)

@@ -95,7 +95,7 @@ def _has_lists(schema: Schema) -> bool:
     return any(map(_has_lists, (schema.get("properties") or {}).values()))
 
 
-def _has_more_values(data: Any, limit: int) -> bool:
+def _has_more_values(data: object, limit: int) -> bool:
     """Return whether plain data contains more values than a limit."""
     waiting, count = [data], 1
     while waiting and count <= limit:

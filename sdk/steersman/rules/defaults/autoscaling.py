@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.autoscaling.v2 import HorizontalPodAutoscaler, HorizontalPodAutoscalerBehavior
 
 CPU_PERCENT = 80
 PERIOD_S = 15
 UP_PODS, UP_PERCENT, DOWN_PERCENT = 4, 100, 100
 
 
-def autoscaler(obj: Any) -> None:
+def autoscaler(obj: HorizontalPodAutoscaler) -> None:
     """Fill in a HorizontalPodAutoscaler."""
     spec = obj.spec
     if not spec.HasField("min_replicas"):
@@ -23,7 +26,7 @@ def autoscaler(obj: Any) -> None:
         fill_behavior(spec.behavior)
 
 
-def fill_behavior(behavior: Any) -> None:
+def fill_behavior(behavior: HorizontalPodAutoscalerBehavior) -> None:
     """Fill in the rules for scaling up and down. The window for scaling down is a setting of the controller."""
     up, down = behavior.scale_up, behavior.scale_down
     if not up.HasField("stabilization_window_seconds"):

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.defaults.pod import pod_spec
+
+if TYPE_CHECKING:
+    from steersman.batch.v1 import CronJob, Job, JobSpec
 
 INT32_MAX = 2**31 - 1
 
 
-def job(obj: Any) -> None:
+def job(obj: Job) -> None:
     """Fill in a Job, except for the selector."""
     spec = obj.spec
     if not spec.HasField("parallelism"):
@@ -31,7 +34,7 @@ def job(obj: Any) -> None:
         obj.metadata.labels.update(labels)
 
 
-def template(spec: Any) -> None:
+def template(spec: JobSpec) -> None:
     """Fill in the pod template of a job, and its failure policy."""
     pod_spec(spec.template.spec)
     for rule in spec.pod_failure_policy.rules if spec.HasField("pod_failure_policy") else ():
@@ -39,7 +42,7 @@ def template(spec: Any) -> None:
             pattern.status = pattern.status or "True"
 
 
-def cron_job(obj: Any) -> None:
+def cron_job(obj: CronJob) -> None:
     """Fill in a CronJob."""
     spec = obj.spec
     spec.concurrency_policy = spec.concurrency_policy or "Allow"

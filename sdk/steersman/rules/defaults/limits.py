@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import LimitRange
+    from steersman.scheduling.v1 import PriorityClass
 
 
-def limit_range(obj: Any) -> None:
+def limit_range(obj: LimitRange) -> None:
     """Fill in the missing limits of containers: `default` from `max`, `defaultRequest` from `default` or `min`."""
     for item in obj.spec.limits:
         if item.type != "Container":
@@ -21,7 +25,7 @@ def limit_range(obj: Any) -> None:
                 item.default_request[name] = amount.value
 
 
-def priority_class(obj: Any) -> None:
+def priority_class(obj: PriorityClass) -> None:
     """Set the preemption policy: pods of a class preempt others."""
     if not obj.preemption_policy:
         obj.preemption_policy = "PreemptLowerPriority"

@@ -2,18 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.meta.v1.values_pb2 import IntOrString
 from steersman.rules.defaults import certificates, volume
 from steersman.rules.defaults.image import pull_policy
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import (
+        LifecycleHandler,
+        Pod,
+        PodAffinityTerm,
+        PodSpec,
+        Probe,
+        ProbeHandler,
+        TopologySpreadConstraint,
+        VolumeSource,
+    )
+    from steersman.messages.types import ContainerLike, Quantity
 
-def pod(spec: Any) -> None:
+
+def pod(spec: PodSpec) -> None:
     """Fill in the spec of a pod: the defaults of templates, and those of pods only."""
     pod_spec(spec)
     if not spec.HasField("enable_service_links"):
@@ -27,7 +40,7 @@ def pod(spec: Any) -> None:
     _requests_from_limits(spec)
 
 
-def pod_spec(spec: Any) -> None:
+def pod_spec(spec: PodSpec) -> None:
     """Fill in the spec of a pod or pod template."""
     spec.restart_policy = spec.restart_policy or "Always"
     spec.dns_policy = spec.dns_policy or "ClusterFirst"
@@ -49,7 +62,7 @@ def pod_spec(spec: Any) -> None:
             constraint.node_taints_policy = "Ignore"
 
 
-def label_keys(obj: Any) -> None:
+def label_keys(obj: Pod) -> None:
     """Add the values of a new pod's labels in matchLabelKeys and mismatchLabelKeys to the selectors.
 
     Later changes of the labels do not affect the selectors.
@@ -58,7 +71,7 @@ def label_keys(obj: Any) -> None:
     if not spec.topology_spread_constraints and not spec.HasField("affinity"):
         return
     labels = obj.metadata.labels
-    terms = list(spec.topology_spread_constraints)
+    terms: list[TopologySpreadConstraint | PodAffinityTerm] = list(spec.topology_spread_constraints)
     for affinity in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.HasField("affinity") else ():
         terms += affinity.required_during_scheduling_ignored_during_execution
         preferred = affinity.preferred_during_scheduling_ignored_during_execution
@@ -72,13 +85,13 @@ def label_keys(obj: Any) -> None:
                     term.label_selector.match_expressions.add(key=key, operator=operator, values=[labels[key]])
 
 
-def every_container(spec: Any) -> Iterator[Any]:
+def every_container(spec: PodSpec) -> Iterator[ContainerLike]:
     """Return all containers of a pod: init, regular and ephemeral ones."""
     ephemeral = (c.ephemeral_container_common for c in spec.ephemeral_containers)
     return chain(spec.init_containers, spec.containers, ephemeral)
 
 
-def _container(container: Any) -> None:
+def _container(container: ContainerLike) -> None:
     container.image_pull_policy = container.image_pull_policy or pull_policy(container.image)
     container.termination_message_path = container.termination_message_path or "/dev/termination-log"
     container.termination_message_policy = container.termination_message_policy or "File"
@@ -103,7 +116,7 @@ def _container(container: Any) -> None:
                 _http(getattr(container.lifecycle, name))
 
 
-def _round_up(amounts: Any) -> None:
+def _round_up(amounts: Mapping[str, Quantity]) -> None:
     """Round canonical quantities up to thousandths."""
     for amount in amounts.values():
         if amount.value.endswith(("u", "n")):
@@ -112,7 +125,7 @@ def _round_up(amounts: Any) -> None:
                 amount.value = quantity.canonical(f"{quantity.milli(amount.value)}m")
 
 
-def _probe(probe: Any) -> None:
+def _probe(probe: Probe) -> None:
     probe.timeout_seconds = probe.timeout_seconds or 1
     probe.period_seconds = probe.period_seconds or 10
     probe.success_threshold = probe.success_threshold or 1
@@ -122,7 +135,7 @@ def _probe(probe: Any) -> None:
         probe.handler.grpc.service = ""
 
 
-def _http(handler: Any) -> None:
+def _http(handler: LifecycleHandler | ProbeHandler) -> None:
     if handler.HasField("http_get"):
         handler.http_get.path = handler.http_get.path or "/"
         handler.http_get.scheme = handler.http_get.scheme or "HTTP"
@@ -131,7 +144,7 @@ def _http(handler: Any) -> None:
 _MODE = 0o644
 
 
-def _volume(source: Any) -> None:
+def _volume(source: VolumeSource) -> None:
     if not source.ListFields():
         source.empty_dir.SetInParent()
     for name in ("secret", "config_map", "downward_api", "projected"):
@@ -160,7 +173,7 @@ def _volume(source: Any) -> None:
             item.field_ref.api_version = item.field_ref.api_version or "v1"
 
 
-def _requests_from_limits(spec: Any) -> None:
+def _requests_from_limits(spec: PodSpec) -> None:
     """Set missing requests to the limits."""
     for container in chain(spec.init_containers, spec.containers):
         if not container.HasField("resources"):

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.meta.v1.values_pb2 import IntOrString
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Service
 
 EXTERNAL = ("NodePort", "LoadBalancer")
 
 
-def service(obj: Any) -> None:
+def service(obj: Service) -> None:
     """Fill in a Service, except for allocated addresses and ports and what depends on the cluster's IP families."""
     spec = obj.spec
     spec.type = spec.type or "ClusterIP"

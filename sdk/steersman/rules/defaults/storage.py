@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.storage.v1 import CSIDriver, StorageClass
 
 
-def storage_class(obj: Any) -> None:
+def storage_class(obj: StorageClass) -> None:
     """Fill in a StorageClass."""
     if not obj.HasField("reclaim_policy"):
         obj.reclaim_policy = "Delete"
@@ -13,7 +16,7 @@ def storage_class(obj: Any) -> None:
         obj.volume_binding_mode = "Immediate"
 
 
-def csi_driver(obj: Any) -> None:
+def csi_driver(obj: CSIDriver) -> None:
     """Fill in a CSIDriver."""
     spec = obj.spec
     if not spec.HasField("attach_required"):

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, PersistentVolumeSource, VolumeSource
 
 
-def claim(obj: Any) -> None:
+def claim(obj: PersistentVolumeClaim) -> None:
     """Fill in a PersistentVolumeClaim; copy dataSource and dataSourceRef to each other."""
     spec = obj.spec
     if not spec.HasField("volume_mode"):
@@ -22,7 +25,7 @@ def claim(obj: Any) -> None:
             spec.data_source.api_group = reference.api_group
 
 
-def volume(obj: Any) -> None:
+def volume(obj: PersistentVolume) -> None:
     """Fill in a PersistentVolume."""
     spec = obj.spec
     spec.persistent_volume_reclaim_policy = spec.persistent_volume_reclaim_policy or "Retain"
@@ -31,7 +34,7 @@ def volume(obj: Any) -> None:
     storage(spec.persistent_volume_source)
 
 
-def storage(source: Any) -> None:
+def storage(source: PersistentVolumeSource | VolumeSource) -> None:
     """Fill in a source of storage, of a volume or of a pod."""
     if source.HasField("host_path") and not source.host_path.HasField("type"):
         source.host_path.type = ""

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.meta.v1.values_pb2 import IntOrString
 from steersman.rules.defaults.pod import percentage, pod_spec
 from steersman.rules.defaults.volume import claim
 
+if TYPE_CHECKING:
+    from steersman.apps.v1 import DaemonSet, Deployment, ReplicaSet, StatefulSet
+    from steersman.core.v1 import ReplicationController
 
-def deployment(obj: Any) -> None:
+
+def deployment(obj: Deployment) -> None:
     """Fill in a Deployment."""
     spec = obj.spec
     if not spec.HasField("replicas"):
@@ -27,14 +31,14 @@ def deployment(obj: Any) -> None:
     pod_spec(spec.template.spec)
 
 
-def replica_set(obj: Any) -> None:
+def replica_set(obj: ReplicaSet) -> None:
     """Fill in a ReplicaSet."""
     if not obj.spec.HasField("replicas"):
         obj.spec.replicas = 1
     pod_spec(obj.spec.template.spec)
 
 
-def daemon_set(obj: Any) -> None:
+def daemon_set(obj: DaemonSet) -> None:
     """Fill in a DaemonSet."""
     spec = obj.spec
     strategy = spec.update_strategy
@@ -49,7 +53,7 @@ def daemon_set(obj: Any) -> None:
     pod_spec(spec.template.spec)
 
 
-def stateful_set(obj: Any) -> None:
+def stateful_set(obj: StatefulSet) -> None:
     """Fill in a StatefulSet."""
     spec = obj.spec
     if not spec.HasField("replicas"):
@@ -69,7 +73,7 @@ def stateful_set(obj: Any) -> None:
         claim(template)
 
 
-def replication_controller(obj: Any) -> None:
+def replication_controller(obj: ReplicationController) -> None:
     """Fill in a ReplicationController."""
     spec = obj.spec
     if not spec.HasField("replicas"):

@@ -9,7 +9,11 @@ The durations here are those of the default interval. A cluster with a longer on
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.coordination.v1 import Lease
+    from steersman.core.v1 import Pod
 
 INTERVAL_S, INTERVAL_MAX_S = 1, 60
 # A stream counts as broken when this many heartbeats are missing.
@@ -41,17 +45,17 @@ def scaled(duration_s: float, interval_s: int) -> float:
     return duration_s * interval_s / INTERVAL_S
 
 
-def is_fenced(pod: Any) -> bool:
+def is_fenced(pod: Pod) -> bool:
     """Return whether a pod is stopped by its node when that loses the control plane."""
-    return bool(pod.metadata.annotations.get(FAILOVER) == FENCED)
+    return pod.metadata.annotations.get(FAILOVER) == FENCED
 
 
-def is_apiserver_lease(lease: Any) -> bool:
+def is_apiserver_lease(lease: Lease) -> bool:
     """Return whether a Lease is that of an apiserver."""
-    return bool(lease.metadata.namespace == NAMESPACE and lease.metadata.labels.get(IDENTITY_LABEL) == IDENTITY)
+    return lease.metadata.namespace == NAMESPACE and lease.metadata.labels.get(IDENTITY_LABEL) == IDENTITY
 
 
-def nodes_in(lease: Any, annotation: str) -> frozenset[str]:
+def nodes_in(lease: Lease, annotation: str) -> frozenset[str]:
     """Return the nodes that an apiserver lists as CONNECTED or LOST."""
     return frozenset(lease.metadata.annotations.get(annotation, "").split())
 

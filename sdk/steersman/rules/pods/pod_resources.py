@@ -10,24 +10,24 @@ largest counts. A sidecar (an init container with restartPolicy Always) keeps ru
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from decimal import Decimal
+from typing import TypeVar
 
-# Amounts by resource, as int or Decimal.
-Amounts = Mapping[str, Any]
+N = TypeVar("N", int, Decimal)
 
 
-def combine(containers: Iterable[Amounts], inits: Iterable[tuple[Amounts, bool]]) -> dict[str, Any]:
+def combine(containers: Iterable[Mapping[str, N]], inits: Iterable[tuple[Mapping[str, N], bool]]) -> dict[str, N]:
     """Return the pod's amounts by resource.
 
     Args:
         containers: amounts of each container.
         inits: amounts of each init container in order, and whether it is a sidecar.
     """
-    running: dict[str, Any] = {}
+    running: dict[str, N] = {}
     for amounts in containers:
         _add(running, amounts)
-    sidecars: dict[str, Any] = {}
-    largest: dict[str, Any] = {}
+    sidecars: dict[str, N] = {}
+    largest: dict[str, N] = {}
     for amounts, is_sidecar in inits:
         if is_sidecar:
             _add(running, amounts)
@@ -41,12 +41,12 @@ def combine(containers: Iterable[Amounts], inits: Iterable[tuple[Amounts, bool]]
     return running
 
 
-def _add(total: dict[str, Any], amounts: Amounts) -> None:
+def _add(total: dict[str, N], amounts: Mapping[str, N]) -> None:
     for resource, amount in amounts.items():
         total[resource] = total.get(resource, 0) + amount
 
 
-def _raise_to(total: dict[str, Any], amounts: Amounts) -> None:
+def _raise_to(total: dict[str, N], amounts: Mapping[str, N]) -> None:
     for resource, amount in amounts.items():
         if resource not in total or amount > total[resource]:
             total[resource] = amount

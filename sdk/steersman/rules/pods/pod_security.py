@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodSecurityContext, PodSpec, SecurityContext
+    from steersman.messages.types import ContainerLike
+    from steersman.meta.v1 import ObjectMeta
 
 PRIVILEGED, BASELINE, RESTRICTED = LEVELS = ("privileged", "baseline", "restricted")
 PREFIX = "pod-security.kubernetes.io/"
@@ -76,7 +81,7 @@ def _is_version(text: str) -> bool:
     return major == "v1" and minor.isascii() and minor.isdigit()
 
 
-def violations(level: str, metadata: Any, spec: Any) -> list[str]:
+def violations(level: str, metadata: ObjectMeta, spec: PodSpec) -> list[str]:
     """Return the parts of a pod that a level forbids, by the newest version of the standards."""
     if level not in (BASELINE, RESTRICTED):
         return []
@@ -86,66 +91,66 @@ def violations(level: str, metadata: Any, spec: Any) -> list[str]:
     return found
 
 
-def _containers(spec: Any) -> Iterator[Any]:
+def _containers(spec: PodSpec) -> Iterator[ContainerLike]:
     yield from spec.init_containers
     yield from spec.containers
     for each in spec.ephemeral_containers:
         yield each.ephemeral_container_common
 
 
-def _contexts(spec: Any) -> Iterator[tuple[str, Any]]:
+def _contexts(spec: PodSpec) -> Iterator[tuple[str, PodSecurityContext | SecurityContext]]:
     """Yield the security contexts of the pod and of its containers, each with its path."""
     yield "pod", spec.security_context
     for container in _containers(spec):
         yield f"container {container.name!r}", container.security_context
 
 
-def _of_windows(spec: Any) -> bool:
-    return bool(spec.os.name == "windows")
+def _of_windows(spec: PodSpec) -> bool:
+    return spec.os.name == "windows"
 
 
-Check = Callable[[Any, Any], Iterator[str]]
+Check = Callable[["ObjectMeta", "PodSpec"], Iterator[str]]
 
 
-def _host_process(_: Any, spec: Any) -> Iterator[str]:
+def _host_process(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for whose, context in _contexts(spec):
         if context.windows_options.host_process:
             yield f"{whose} must not set hostProcess"
 
 
-def _host_namespaces(_: Any, spec: Any) -> Iterator[str]:
+def _host_namespaces(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for name, shown in (("host_network", "hostNetwork"), ("host_pid", "hostPID"), ("host_ipc", "hostIPC")):
         if getattr(spec, name):
             yield f"pod must not set {shown}"
 
 
-def _privileged(_: Any, spec: Any) -> Iterator[str]:
+def _privileged(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         if container.security_context.privileged:
             yield f"container {container.name!r} must not be privileged"
 
 
-def _capabilities(_: Any, spec: Any) -> Iterator[str]:
+def _capabilities(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         for name in container.security_context.capabilities.add:
             if name not in CAPABILITIES:
                 yield f"container {container.name!r} must not add capability {name}"
 
 
-def _host_path(_: Any, spec: Any) -> Iterator[str]:
+def _host_path(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for volume in spec.volumes:
         if volume.volume_source.HasField("host_path"):
             yield f"volume {volume.name!r} must not be a hostPath"
 
 
-def _host_ports(_: Any, spec: Any) -> Iterator[str]:
+def _host_ports(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         for port in container.ports:
             if port.host_port:
                 yield f"container {container.name!r} must not use hostPort {port.host_port}"
 
 
-def _app_armor(metadata: Any, spec: Any) -> Iterator[str]:
+def _app_armor(metadata: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for whose, context in _contexts(spec):
         if context.app_armor_profile.type not in ("", "RuntimeDefault", "Localhost"):
             yield f"{whose} must not set appArmorProfile.type {context.app_armor_profile.type!r}"
@@ -155,7 +160,7 @@ def _app_armor(metadata: Any, spec: Any) -> Iterator[str]:
             yield f"annotation {key} must not be {value!r}"
 
 
-def _selinux(_: Any, spec: Any) -> Iterator[str]:
+def _selinux(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for whose, context in _contexts(spec):
         options = context.se_linux_options
         if options.type not in SELINUX_TYPES:
@@ -164,25 +169,25 @@ def _selinux(_: Any, spec: Any) -> Iterator[str]:
             yield f"{whose} must not set seLinuxOptions.user or role"
 
 
-def _proc_mount(_: Any, spec: Any) -> Iterator[str]:
+def _proc_mount(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         if container.security_context.proc_mount not in ("", "Default"):
             yield f"container {container.name!r} must not set procMount {container.security_context.proc_mount!r}"
 
 
-def _seccomp(_: Any, spec: Any) -> Iterator[str]:
+def _seccomp(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for whose, context in _contexts(spec):
         if context.seccomp_profile.type not in ("", "RuntimeDefault", "Localhost"):
             yield f"{whose} must not set seccompProfile.type {context.seccomp_profile.type!r}"
 
 
-def _sysctls(_: Any, spec: Any) -> Iterator[str]:
+def _sysctls(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for each in spec.security_context.sysctls:
         if each.name not in SYSCTLS:
             yield f"pod must not set sysctl {each.name}"
 
 
-def _probe_hosts(_: Any, spec: Any) -> Iterator[str]:
+def _probe_hosts(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         actions = [
             getattr(container, name).handler
@@ -194,14 +199,14 @@ def _probe_hosts(_: Any, spec: Any) -> Iterator[str]:
             yield f"container {container.name!r} must not name a host in probes or lifecycle hooks"
 
 
-def _volume_types(_: Any, spec: Any) -> Iterator[str]:
+def _volume_types(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for volume in spec.volumes:
         for field, _value in volume.volume_source.ListFields():
             if field.name not in RESTRICTED_VOLUMES:
                 yield f"volume {volume.name!r} must not be of type {field.json_name}"
 
 
-def _escalation(_: Any, spec: Any) -> Iterator[str]:
+def _escalation(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for container in _containers(spec):
         context = container.security_context
         denied = context.HasField("allow_privilege_escalation") and not context.allow_privilege_escalation
@@ -209,7 +214,7 @@ def _escalation(_: Any, spec: Any) -> Iterator[str]:
             yield f"container {container.name!r} must set allowPrivilegeEscalation to false"
 
 
-def _non_root(_: Any, spec: Any) -> Iterator[str]:
+def _non_root(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     whole = spec.security_context
     for container in _containers(spec):
         context = container.security_context
@@ -218,13 +223,13 @@ def _non_root(_: Any, spec: Any) -> Iterator[str]:
             yield f"container {container.name!r} must set runAsNonRoot to true"
 
 
-def _user(_: Any, spec: Any) -> Iterator[str]:
+def _user(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     for whose, context in _contexts(spec):
         if context.HasField("run_as_user") and context.run_as_user == 0:
             yield f"{whose} must not set runAsUser to 0"
 
 
-def _seccomp_set(_: Any, spec: Any) -> Iterator[str]:
+def _seccomp_set(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     if _of_windows(spec):
         return
     whole = spec.security_context.seccomp_profile.type
@@ -233,7 +238,7 @@ def _seccomp_set(_: Any, spec: Any) -> Iterator[str]:
             yield f"container {container.name!r} must set seccompProfile.type to RuntimeDefault or Localhost"
 
 
-def _drop_all(_: Any, spec: Any) -> Iterator[str]:
+def _drop_all(_: ObjectMeta, spec: PodSpec) -> Iterator[str]:
     if _of_windows(spec):
         return
     for container in _containers(spec):

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from decimal import Decimal
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodSpec
+    from steersman.messages.types import Quantity
 
 GUARANTEED, BURSTABLE, BEST_EFFORT = "Guaranteed", "Burstable", "BestEffort"
 
 
-def qos_class(spec: Any) -> str:
+def qos_class(spec: PodSpec) -> str:
     """Return the QoS class: Guaranteed if requests equal limits everywhere, BestEffort if there are none.
 
     Pod-level resources take precedence over those of the containers.
@@ -33,7 +39,7 @@ def qos_class(spec: Any) -> str:
     return GUARANTEED if all_equal else BURSTABLE
 
 
-def _amount(resources: Any, name: str) -> Any:
+def _amount(resources: Mapping[str, Quantity], name: str) -> Decimal | None:
     if name not in resources:
         return None
     try:

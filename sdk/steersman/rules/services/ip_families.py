@@ -11,9 +11,12 @@ from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ServiceSpec
 
 IPV4, IPV6 = FAMILIES = ("IPv4", "IPv6")
 SINGLE_STACK, PREFER_DUAL_STACK, REQUIRE_DUAL_STACK = POLICIES = ("SingleStack", "PreferDualStack", "RequireDualStack")
@@ -40,12 +43,12 @@ def first_of_each(addresses: Iterable[str]) -> list[str]:
     return list(found.values())
 
 
-def is_headless_without_selector(spec: Any) -> bool:
+def is_headless_without_selector(spec: ServiceSpec) -> bool:
     """Return whether a Service has only the endpoints that its user writes, which may be of any family."""
-    return bool(spec.cluster_ip == "None" and not spec.selector)
+    return spec.cluster_ip == "None" and not spec.selector
 
 
-def complete(spec: Any, old: Any | None, available: Sequence[str]) -> None:
+def complete(spec: ServiceSpec, old: ServiceSpec | None, available: Sequence[str]) -> None:
     """Set the policy and the families of a Service that its user left out.
 
     Args:
@@ -88,7 +91,7 @@ def complete(spec: Any, old: Any | None, available: Sequence[str]) -> None:
         spec.ip_families.extend(family for family in others if family != spec.ip_families[0])
 
 
-def _drop_unchanged(spec: Any, old: Any | None) -> None:
+def _drop_unchanged(spec: ServiceSpec, old: ServiceSpec | None) -> None:
     """Clear the fields of a Service that has become an ExternalName, unless the update sets them."""
     if old is None:
         return
@@ -98,7 +101,7 @@ def _drop_unchanged(spec: Any, old: Any | None) -> None:
         spec.ClearField("ip_families")
 
 
-def unavailable(spec: Any, available: Sequence[str]) -> list[FieldViolation]:
+def unavailable(spec: ServiceSpec, available: Sequence[str]) -> list[FieldViolation]:
     """Return the violations of a Service that asks for families that the cluster does not have."""
     if spec.type == "ExternalName" or is_headless_without_selector(spec):
         return []

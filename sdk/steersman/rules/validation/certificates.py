@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cryptography import x509
 
@@ -11,6 +11,9 @@ from steersman.errors import FieldViolation
 from steersman.rules.validation.meta import STATUSES, one_of
 from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.signers import signer_name
+
+if TYPE_CHECKING:
+    from steersman.certificates.v1 import CertificateSigningRequest
 
 SECONDS_MIN = 600
 USAGES = frozenset(
@@ -44,7 +47,7 @@ DECISIONS = ("Approved", "Denied")
 _BLOCK = re.compile(rb"-----BEGIN ([^-]*)-----\s*([^\n]*)")
 
 
-def request(obj: Any) -> list[FieldViolation]:
+def request(obj: CertificateSigningRequest) -> list[FieldViolation]:
     """Return the violations in a CertificateSigningRequest."""
     found: list[FieldViolation] = []
     spec = obj.spec
@@ -69,7 +72,7 @@ def request(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def conditions(new: Any, old: Any) -> list[FieldViolation]:
+def conditions(new: CertificateSigningRequest, old: CertificateSigningRequest) -> list[FieldViolation]:
     """Require that decisions are not removed and do not contradict each other."""
     found: list[FieldViolation] = []
     types = [condition.type for condition in new.status.conditions]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ConfigMap, Secret
 
 BYTES_MAX = 1024 * 1024
 _KEY = re.compile(r"[-._a-zA-Z0-9]{1,253}")
@@ -28,7 +31,7 @@ def key(field: str, name: str) -> list[FieldViolation]:
     return []
 
 
-def config_map(obj: Any) -> list[FieldViolation]:
+def config_map(obj: ConfigMap) -> list[FieldViolation]:
     """Return the violations in a ConfigMap."""
     found: list[FieldViolation] = []
     size = 0
@@ -45,7 +48,7 @@ def config_map(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def secret(obj: Any) -> list[FieldViolation]:
+def secret(obj: Secret) -> list[FieldViolation]:
     """Return the violations in a Secret."""
     found: list[FieldViolation] = []
     size = 0
@@ -68,7 +71,7 @@ def secret(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def immutable(new: Any, old: Any, *fields: str) -> list[FieldViolation]:
+def immutable(new: ConfigMap | Secret, old: ConfigMap | Secret, *fields: str) -> list[FieldViolation]:
     """Return the changes to an object marked immutable."""
     if not old.immutable:
         return []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.timestamp_pb2 import Timestamp
@@ -19,6 +19,16 @@ from steersman.rules.validation.meta import unchanged
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.webhook_address import violations as address_violations
 
+if TYPE_CHECKING:
+    from steersman.apiextensions.v1 import (
+        CustomResourceConversion,
+        CustomResourceDefinition,
+        CustomResourceDefinitionSpec,
+        CustomResourceDefinitionStatus,
+        CustomResourceDefinitionVersion,
+    )
+    from steersman.messages.types import Time
+
 FINALIZER = names.CUSTOM_RESOURCE_CLEANUP
 NAMESPACED, CLUSTER = "Namespaced", "Cluster"
 WEBHOOK, REVIEW_VERSION = "Webhook", "v1"
@@ -28,7 +38,7 @@ _KIND = re.compile(r"[A-Za-z](?:[-A-Za-z0-9]{0,61}[A-Za-z0-9])?")
 VERSIONS_MAX, SELECTABLE_MAX = 30, 8
 
 
-def default(obj: Any) -> None:
+def default(obj: CustomResourceDefinition) -> None:
     """Set the defaults."""
     accepted = obj.spec.names
     accepted.singular = accepted.singular or accepted.kind.lower()
@@ -40,7 +50,7 @@ def default(obj: Any) -> None:
         webhook_address(conversion.webhook.client_config)
 
 
-def schema_of(version: Any) -> Any:
+def schema_of(version: CustomResourceDefinitionVersion) -> Any:
     """Return the schema of a version as plain data; None if it has none or it is not JSON."""
     try:
         return schema.parse(version.schema.open_api_v3_schema.raw)
@@ -51,7 +61,7 @@ def schema_of(version: Any) -> Any:
 # --- status -----------------------------------------------------------------------------------------------------------
 
 
-def complete_status(obj: Any) -> None:
+def complete_status(obj: CustomResourceDefinition) -> None:
     """Write into the status the messages of all versions, and whether the kind is served.
 
     Does nothing if the spec has violations.
@@ -83,11 +93,11 @@ def complete_status(obj: Any) -> None:
         set_condition(status, "Established", "False", "BuiltInKind", text, now)
 
 
-def _files(obj: Any) -> dict[str, FileDescriptorProto]:
+def _files(obj: CustomResourceDefinition) -> dict[str, FileDescriptorProto]:
     return {version: FileDescriptorProto.FromString(file) for version, file in status_files.files_of(obj).items()}
 
 
-def number_conflicts(obj: Any) -> list[FieldViolation]:
+def number_conflicts(obj: CustomResourceDefinition) -> list[FieldViolation]:
     """Return the fields whose numbers cannot be those that the definition asks for, because others are in use."""
     files = _files(obj)
     return [
@@ -98,14 +108,16 @@ def number_conflicts(obj: Any) -> list[FieldViolation]:
     ]
 
 
-def _built_in_kind(spec: Any) -> kinds.Kind | None:
+def _built_in_kind(spec: CustomResourceDefinitionSpec) -> kinds.Kind | None:
     for kind in kinds.built_in():
         if kind.group == spec.group and spec.names.kind == kind.kind:
             return kind
     return None
 
 
-def set_condition(status: Any, type_: str, value: str, reason: str, message: str, now: Timestamp) -> None:
+def set_condition(
+    status: CustomResourceDefinitionStatus, type_: str, value: str, reason: str, message: str, now: Time | Timestamp
+) -> None:
     """Set a condition of a definition. Its time changes only with its value."""
     condition = next((each for each in status.conditions if each.type == type_), None)
     if condition is None:
@@ -116,7 +128,7 @@ def set_condition(status: Any, type_: str, value: str, reason: str, message: str
         condition.last_transition_time.CopyFrom(now)
 
 
-def restore_protos(new: Any, old: Any) -> None:
+def restore_protos(new: CustomResourceDefinition, old: CustomResourceDefinition) -> None:
     """Restore what clients cannot change in the status, because stored objects depend on it."""
     new.status.protos, new.status.compressed_protos = old.status.protos, old.status.compressed_protos
     new.status.accepted_names.CopyFrom(old.status.accepted_names)
@@ -125,7 +137,7 @@ def restore_protos(new: Any, old: Any) -> None:
 # --- validation -------------------------------------------------------------------------------------------------------
 
 
-def validate(obj: Any) -> list[FieldViolation]:
+def validate(obj: CustomResourceDefinition) -> list[FieldViolation]:
     """Return the violations in a definition."""
     spec = obj.spec
     found = [*_names(spec), *_versions(spec)]
@@ -140,7 +152,7 @@ def validate(obj: Any) -> list[FieldViolation]:
     return [*found, *_conversion(spec.conversion)]
 
 
-def _conversion(conversion: Any) -> Iterator[FieldViolation]:
+def _conversion(conversion: CustomResourceConversion) -> Iterator[FieldViolation]:
     path = "spec.conversion"
     if conversion.strategy != WEBHOOK:
         if conversion.strategy != "None":
@@ -153,7 +165,7 @@ def _conversion(conversion: Any) -> Iterator[FieldViolation]:
         yield FieldViolation(f"{path}.webhook.conversionReviewVersions", "must include " + " or ".join(REVIEW_VERSIONS))
 
 
-def _names(spec: Any) -> Iterator[FieldViolation]:
+def _names(spec: CustomResourceDefinitionSpec) -> Iterator[FieldViolation]:
     yield from names.subdomain("spec.group", spec.group)
     if "." not in spec.group:
         yield FieldViolation("spec.group", "must have a dot, such as example.com")
@@ -172,7 +184,7 @@ def _names(spec: Any) -> Iterator[FieldViolation]:
         yield FieldViolation("spec.names.listKind", "must differ from spec.names.kind")
 
 
-def _versions(spec: Any) -> Iterator[FieldViolation]:
+def _versions(spec: CustomResourceDefinitionSpec) -> Iterator[FieldViolation]:
     if not 0 < len(spec.versions) <= VERSIONS_MAX:
         yield FieldViolation("spec.versions", f"must have 1 to {VERSIONS_MAX} versions")
         return
@@ -205,7 +217,7 @@ def _compiled(data: schema.Schema, path: str) -> Iterator[FieldViolation]:
     yield from validation.schema_problems(data, path)
 
 
-def _fields(version: Any, data: schema.Schema, path: str) -> Iterator[FieldViolation]:
+def _fields(version: CustomResourceDefinitionVersion, data: schema.Schema, path: str) -> Iterator[FieldViolation]:
     """Check the paths of selectable fields and of the scale."""
     if len(version.selectable_fields) > SELECTABLE_MAX:
         yield FieldViolation(f"{path}.selectableFields", f"at most {SELECTABLE_MAX}")
@@ -229,7 +241,7 @@ def _fields(version: Any, data: schema.Schema, path: str) -> Iterator[FieldViola
                 yield FieldViolation(f"{path}.subresources.scale.{name}", text)
 
 
-def validate_status(obj: Any) -> list[FieldViolation]:
+def validate_status(obj: CustomResourceDefinition) -> list[FieldViolation]:
     """Return the violations in the status, on which the reading of stored objects depends."""
     versions = {version.name: version.storage for version in obj.spec.versions}
     stored = list(obj.status.stored_versions)
@@ -241,7 +253,7 @@ def validate_status(obj: Any) -> list[FieldViolation]:
     return found + [FieldViolation("status.storedVersions", f"{name} is no version") for name in unknown]
 
 
-def validate_update(new: Any, old: Any) -> list[FieldViolation]:
+def validate_update(new: CustomResourceDefinition, old: CustomResourceDefinition) -> list[FieldViolation]:
     """Return the changes that are not allowed."""
     found = unchanged(
         new.spec, old.spec, "spec", besides=("names", "versions", "conversion", "preserve_unknown_fields")

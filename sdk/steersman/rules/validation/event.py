@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of, unchanged
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import Event as CoreEvent
+    from steersman.events.v1 import Event
+
 CHARACTERS_MAX = 128
 NOTE_BYTES_MAX = 1024
 _OLD = ("deprecated_source", "deprecated_first_timestamp", "deprecated_last_timestamp", "deprecated_count")
 
 
-def core(obj: Any) -> list[FieldViolation]:
+def core(obj: CoreEvent) -> list[FieldViolation]:
     """Return the violations in an event of the core group, which must be in the namespace of its object."""
     about = obj.involved_object.namespace
     if obj.metadata.namespace != (about or "default") and not (not about and obj.metadata.namespace):
@@ -22,7 +26,7 @@ def core(obj: Any) -> list[FieldViolation]:
     return []
 
 
-def created(obj: Any) -> list[FieldViolation]:
+def created(obj: Event) -> list[FieldViolation]:
     """Return the violations in a new event."""
     found: list[FieldViolation] = []
     if not obj.HasField("event_time"):
@@ -44,7 +48,7 @@ def created(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def place(obj: Any) -> list[FieldViolation]:
+def place(obj: Event) -> list[FieldViolation]:
     """Require that an event is in the namespace of its object."""
     about, here = obj.regarding.namespace, obj.metadata.namespace
     if about and about != here:
@@ -52,6 +56,6 @@ def place(obj: Any) -> list[FieldViolation]:
     return []
 
 
-def event_update(new: Any, old: Any) -> list[FieldViolation]:
+def event_update(new: Event, old: Event) -> list[FieldViolation]:
     """Return the changes to an event that are not allowed: all but its count and times."""
     return unchanged(new, old, "", besides=("metadata", "series"))

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation.names import label_key, show, violation
 
+if TYPE_CHECKING:
+    from steersman.coordination.v1 import Lease
+
 STRATEGY = "OldestEmulationVersion"
 
 
-def lease(obj: Any) -> list[FieldViolation]:
+def lease(obj: Lease) -> list[FieldViolation]:
     """Return the violations in a lease."""
     spec = obj.spec
     found: list[FieldViolation] = []

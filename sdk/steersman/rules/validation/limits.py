@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import itertools
 import re
-from typing import Any
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import label_key, show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import LimitRange, ResourceQuota
+    from steersman.messages.types import Quantity
+    from steersman.scheduling.v1 import PriorityClass
 
 PRIORITY_MAX = 1_000_000_000
 SYSTEM_PREFIX = "system-"
@@ -72,7 +78,7 @@ _COUNTED = (
 _COUNT = re.compile(r"count/[a-z][-a-z0-9]*(?:\.[a-z0-9][-a-z0-9.]*)?")
 
 
-def _amounts(field: str, amounts: Any) -> list[FieldViolation]:
+def _amounts(field: str, amounts: Mapping[str, Quantity]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, amount in amounts.items():
         try:
@@ -83,7 +89,7 @@ def _amounts(field: str, amounts: Any) -> list[FieldViolation]:
     return found
 
 
-def _counts(hard: Any) -> list[FieldViolation]:
+def _counts(hard: Mapping[str, Quantity]) -> list[FieldViolation]:
     """Return the violations in valid amounts that count objects."""
     found: list[FieldViolation] = []
     for name, amount in hard.items():
@@ -100,7 +106,7 @@ def _quota_name(field: str, name: str) -> list[FieldViolation]:
     return violation(field, f"{show(name)} is no resource that a quota bounds")
 
 
-def resource_quota(obj: Any) -> list[FieldViolation]:
+def resource_quota(obj: ResourceQuota) -> list[FieldViolation]:
     """Return the violations in a ResourceQuota."""
     found: list[FieldViolation] = []
     for name in obj.spec.hard:
@@ -133,7 +139,7 @@ def resource_quota(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def limit_range(obj: Any) -> list[FieldViolation]:
+def limit_range(obj: LimitRange) -> list[FieldViolation]:
     """Return the violations in a LimitRange."""
     found: list[FieldViolation] = []
     seen: set[str] = set()
@@ -165,7 +171,7 @@ def limit_range(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _ordered(at: str, parts: dict[str, Any]) -> list[FieldViolation]:
+def _ordered(at: str, parts: Mapping[str, Mapping[str, Quantity]]) -> list[FieldViolation]:
     """Check each resource for min <= defaultRequest <= default <= max."""
     found: list[FieldViolation] = []
     for name in sorted({name for part in parts.values() for name in part}):
@@ -176,7 +182,7 @@ def _ordered(at: str, parts: dict[str, Any]) -> list[FieldViolation]:
     return found
 
 
-def priority_class(obj: Any) -> list[FieldViolation]:
+def priority_class(obj: PriorityClass) -> list[FieldViolation]:
     """Return the violations in a PriorityClass."""
     found: list[FieldViolation] = []
     name = obj.metadata.name

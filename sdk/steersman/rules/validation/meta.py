@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
-from typing import Any
+from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation import names
 from steersman.rules.validation.names import violation
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.meta.v1 import Condition, LabelSelector, ObjectMeta, OwnerReference
 
 STATUSES = ("True", "False", "Unknown")
 MESSAGE_CHARACTERS_MAX = 32 * 1024
@@ -18,7 +23,7 @@ _REASON = re.compile(r"(?=.{1,1024}\Z)[A-Za-z](?:[A-Za-z0-9_,:]*[A-Za-z0-9_])?")
 Names = Callable[[str], list[FieldViolation]]
 
 
-def validate(metadata: Any, *, namespaced: bool, name_rule: Names) -> list[FieldViolation]:
+def validate(metadata: ObjectMeta, *, namespaced: bool, name_rule: Names) -> list[FieldViolation]:
     """Return the violations in an object's metadata."""
     found: list[FieldViolation] = []
     if not metadata.name:
@@ -47,7 +52,7 @@ def validate(metadata: Any, *, namespaced: bool, name_rule: Names) -> list[Field
     return found
 
 
-def _owners(references: Any) -> list[FieldViolation]:
+def _owners(references: Sequence[OwnerReference]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     controllers = 0
     for index, reference in enumerate(references):
@@ -76,7 +81,7 @@ _FROZEN = (
 )
 
 
-def validate_update(new: Any, old: Any) -> list[FieldViolation]:
+def validate_update(new: ObjectMeta, old: ObjectMeta) -> list[FieldViolation]:
     """Return the changes to metadata that are not allowed."""
     found: list[FieldViolation] = []
     for attribute, field in _FROZEN:
@@ -89,7 +94,7 @@ def validate_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def selector(field: str, message: Any) -> list[FieldViolation]:
+def selector(field: str, message: LabelSelector) -> list[FieldViolation]:
     """Return the violations in a `LabelSelector`."""
     found = names.labels(f"{field}.matchLabels", message.match_labels)
     try:
@@ -99,7 +104,7 @@ def selector(field: str, message: Any) -> list[FieldViolation]:
     return found
 
 
-def conditions(field: str, given: Any) -> list[FieldViolation]:
+def conditions(field: str, given: Sequence[Condition]) -> list[FieldViolation]:
     """Return the violations in conditions of the common type, `metav1.Condition`."""
     found: list[FieldViolation] = []
     seen: set[str] = set()
@@ -121,10 +126,9 @@ def conditions(field: str, given: Any) -> list[FieldViolation]:
     return found
 
 
-def frozen(message: Any) -> bytes:
+def frozen(message: Message) -> bytes:
     """Return a hashable value of a message. Pairwise comparison would take quadratic time for large requests."""
-    data: bytes = message.SerializeToString(deterministic=True)
-    return data
+    return message.SerializeToString(deterministic=True)
 
 
 def one_of(field: str, value: str, choices: tuple[str, ...]) -> list[FieldViolation]:
@@ -137,7 +141,7 @@ def not_negative(field: str, value: int) -> list[FieldViolation]:
     return [] if value >= 0 else violation(field, f"{value} is negative")
 
 
-def unchanged(new: Any, old: Any, field: str, *, besides: Iterable[str] = ()) -> list[FieldViolation]:
+def unchanged(new: Message, old: Message, field: str, *, besides: Iterable[str] = ()) -> list[FieldViolation]:
     """Return violations for the changed fields of a message, except those in `besides`."""
     found: list[FieldViolation] = []
     for each in old.DESCRIPTOR.fields:

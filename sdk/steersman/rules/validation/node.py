@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.services.ip_families import canonical, family_of
@@ -12,8 +12,11 @@ from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import network
 from steersman.rules.validation.pods.scheduling import EFFECTS
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node, NodeStatus
 
-def node(obj: Any) -> list[FieldViolation]:
+
+def node(obj: Node) -> list[FieldViolation]:
     """Return the violations in a node's taints and pod CIDRs."""
     found: list[FieldViolation] = []
     seen: set[tuple[str, str]] = set()
@@ -38,7 +41,7 @@ def node(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def status(message: Any) -> list[FieldViolation]:
+def status(message: NodeStatus) -> list[FieldViolation]:
     """Return the violations in a node's status, such as impossible capacities."""
     found: list[FieldViolation] = []
     for part in ("capacity", "allocatable"):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import timedelta
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
@@ -24,6 +24,9 @@ from steersman.rules.validation.signers import (
     user_annotations,
 )
 
+if TYPE_CHECKING:
+    from steersman.certificates.v1 import ClusterTrustBundle, PodCertificateRequest
+
 ANSWERS = (ISSUED, DENIED, FAILED)
 # Nodes renew a certificate neither at once nor in its last minutes.
 REFRESH_MARGIN = timedelta(minutes=10)
@@ -35,7 +38,7 @@ _BUNDLE_BYTES_MAX = 1024 * 1024
 _CERTIFICATE = re.compile(r"-----BEGIN ([^-\n]*)-----\s*([^\n]*)")
 
 
-def request(obj: Any) -> list[FieldViolation]:
+def request(obj: PodCertificateRequest) -> list[FieldViolation]:
     """Return the violations in a PodCertificateRequest."""
     spec = obj.spec
     found = signer_name("spec.signerName", spec.signer_name)
@@ -72,7 +75,7 @@ def _find_fault(request: bytes) -> str:
     return ""
 
 
-def _is_supported(key: Any) -> bool:
+def _is_supported(key: object) -> bool:
     if isinstance(key, rsa.RSAPublicKey):
         return key.key_size in (3072, 4096)
     if isinstance(key, ec.EllipticCurvePublicKey):
@@ -80,11 +83,11 @@ def _is_supported(key: Any) -> bool:
     return isinstance(key, ed25519.Ed25519PublicKey)
 
 
-def answer(new: Any, old: Any) -> list[FieldViolation]:
+def answer(new: PodCertificateRequest, old: PodCertificateRequest) -> list[FieldViolation]:
     """Return the violations in the status of a PodCertificateRequest."""
     status = new.status
     if old.status.conditions:
-        same = bool(status == old.status)
+        same = status == old.status
         return [] if same else violation("status", "is immutable after the request is issued, denied or failed")
     found = meta.conditions("status.conditions", status.conditions)
     for index, condition in enumerate(status.conditions):
@@ -103,7 +106,7 @@ def answer(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _issued(obj: Any) -> list[FieldViolation]:
+def _issued(obj: PodCertificateRequest) -> list[FieldViolation]:
     """Return the violations in an issued certificate: it is for the requested key, and its times are as stated."""
     status, spec = obj.status, obj.spec
     chain = "status.certificateChain"
@@ -148,7 +151,7 @@ def certificates(pem: str) -> list[x509.Certificate]:
     return x509.load_pem_x509_certificates(pem.encode())
 
 
-def bundle(obj: Any) -> list[FieldViolation]:
+def bundle(obj: ClusterTrustBundle) -> list[FieldViolation]:
     """Return the violations in a ClusterTrustBundle."""
     signer, text, field = obj.spec.signer_name, obj.spec.trust_bundle, "spec.trustBundle"
     found = signer_name("spec.signerName", signer) if signer else []

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cache, lru_cache
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 from google.protobuf.wrappers_pb2 import StringValue
@@ -13,6 +13,11 @@ from google.protobuf.wrappers_pb2 import StringValue
 from steersman import quantity
 from steersman.errors import FieldViolation
 from steersman.messages.codec import is_inline, is_map, value_of_map
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.messages.types import Quantity
 
 QUANTITY = StringValue.DESCRIPTOR.full_name
 
@@ -90,7 +95,7 @@ class QuantityCheck:
     rewritten: bool = False
 
 
-def canonicalize(message: Any) -> QuantityCheck:
+def canonicalize(message: Message) -> QuantityCheck:
     """Convert every quantity of a message to canonical form, in place."""
     outcome = QuantityCheck()
     _walk(message, None, outcome)
@@ -101,7 +106,7 @@ _Place = tuple[Any, str, int | str | None] | None
 """The path of a value: the parent's path, the field, and the index or key. Converted to text only for violations."""
 
 
-def _walk(message: Any, place: _Place, outcome: QuantityCheck) -> None:
+def _walk(message: Message, place: _Place, outcome: QuantityCheck) -> None:
     for name, shown, holds in _steps(message.DESCRIPTOR):
         if holds is _Holds.MESSAGE:
             if message.HasField(name):
@@ -116,7 +121,7 @@ def _walk(message: Any, place: _Place, outcome: QuantityCheck) -> None:
             _rewrite(getattr(message, name), (place, shown, None), outcome)
 
 
-def _rewrite(value: Any, place: _Place, outcome: QuantityCheck) -> None:
+def _rewrite(value: Quantity, place: _Place, outcome: QuantityCheck) -> None:
     text = value.value
     try:
         canonical = _canonical(text)

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.selectors import SelectorError, of_message
 from steersman.rules.validation.names import label_1123, show, subdomain, violation
+
+if TYPE_CHECKING:
+    from steersman.rbac.v1 import AggregationRule, ClusterRoleBinding, PolicyRule, RoleBinding, Subject
 
 GROUP = "rbac.authorization.k8s.io"
 SUBJECT_KINDS = ("User", "Group", "ServiceAccount")
@@ -19,7 +23,7 @@ def name(field: str, value: str) -> list[FieldViolation]:
     return []
 
 
-def rules(field: str, given: Any, *, paths: bool) -> list[FieldViolation]:
+def rules(field: str, given: Sequence[PolicyRule], *, paths: bool) -> list[FieldViolation]:
     """Require valid rules of a role; with `paths`, nonResourceURLs are allowed."""
     found: list[FieldViolation] = []
     for index, rule in enumerate(given):
@@ -39,7 +43,7 @@ def rules(field: str, given: Any, *, paths: bool) -> list[FieldViolation]:
     return found
 
 
-def aggregation(field: str, rule: Any) -> list[FieldViolation]:
+def aggregation(field: str, rule: AggregationRule) -> list[FieldViolation]:
     """Require a valid aggregation rule."""
     found: list[FieldViolation] = []
     if not rule.cluster_role_selectors:
@@ -52,7 +56,7 @@ def aggregation(field: str, rule: Any) -> list[FieldViolation]:
     return found
 
 
-def binding(obj: Any, *, namespaced: bool) -> list[FieldViolation]:
+def binding(obj: ClusterRoleBinding | RoleBinding, *, namespaced: bool) -> list[FieldViolation]:
     """Return the violations in a RoleBinding or ClusterRoleBinding."""
     found: list[FieldViolation] = []
     role = obj.role_ref
@@ -67,7 +71,7 @@ def binding(obj: Any, *, namespaced: bool) -> list[FieldViolation]:
     return found
 
 
-def _subject(at: str, subject: Any, *, namespaced: bool) -> list[FieldViolation]:
+def _subject(at: str, subject: Subject, *, namespaced: bool) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if not subject.name:
         found += violation(f"{at}.name", "required")

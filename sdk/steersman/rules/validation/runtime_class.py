@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
@@ -11,8 +11,11 @@ from steersman.rules.validation.meta import frozen
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.pods.scheduling import toleration
 
+if TYPE_CHECKING:
+    from steersman.node.v1 import RuntimeClass
 
-def runtime_class(obj: Any) -> list[FieldViolation]:
+
+def runtime_class(obj: RuntimeClass) -> list[FieldViolation]:
     """Return the violations in a RuntimeClass."""
     found = names.label_1123("handler", obj.handler)
     for name, amount in obj.overhead.pod_fixed.items():

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import ssl
-from typing import Any
+from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import WebhookClientConfig
+    from steersman.apiextensions.v1 import WebhookClientConfig as ConversionClientConfig
 
-def violations(field: str, config: Any) -> list[FieldViolation]:
+
+def violations(field: str, config: WebhookClientConfig | ConversionClientConfig) -> list[FieldViolation]:
     """Return the violations of a `WebhookClientConfig`."""
     found: list[FieldViolation] = []
     if config.HasField("url") == config.HasField("service"):

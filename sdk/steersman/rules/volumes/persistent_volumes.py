@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman import quantity
 from steersman.core.v1.node_pb2 import Node
@@ -16,6 +16,9 @@ from steersman.quantity import QuantityError
 from steersman.rules.pods.node_affinity import NAME_FIELD, NodeTerm, node_term
 from steersman.rules.selectors import Requirement, Selector, selector_of
 from steersman.storage.v1.storage_class_pb2 import StorageClass as StorageClassMessage
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod
 
 ClaimKey = tuple[str, str]
 """Namespace and name of a claim."""
@@ -307,7 +310,7 @@ def may_get_default_class(claim: PersistentVolumeClaim) -> bool:
     return is_open and not claim.spec.volume_name
 
 
-def claims_in(pod: Any) -> list[str]:
+def claims_in(pod: Pod) -> list[str]:
     """Return the names of the claims behind a pod's volumes, ephemeral ones included."""
     found = []
     for volume in pod.spec.volumes:

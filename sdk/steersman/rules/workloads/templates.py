@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.defaults.pod import pod, pod_spec
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodTemplateSpec
 
-def is_stored_form(stored: Any, template: Any) -> bool:
+
+def is_stored_form(stored: PodTemplateSpec, template: PodTemplateSpec) -> bool:
     """Return whether `stored` is the same pod template, except for defaults that differ between releases.
 
     Both get the current defaults: during an upgrade they may come from apiservers of two releases. Release 33aeb18 also
@@ -25,4 +28,4 @@ def is_stored_form(stored: Any, template: Any) -> bool:
         pod(after)
         # Removes the empty `resources` of pods.
         pod_spec(after)
-    return bool(before == after)
+    return before == after

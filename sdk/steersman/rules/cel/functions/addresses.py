@@ -5,7 +5,6 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Callable
 from ipaddress import IPv4Address, IPv4Interface, IPv6Address, IPv6Interface
-from typing import Any
 
 from steersman.expression.v1.values_pb2 import Cidr, IpAddress
 from steersman.rules.cel.functions import Function, T, function, message_type, method
@@ -28,7 +27,7 @@ def _interface(text: str) -> IPv4Interface | IPv6Interface:
     return ipaddress.ip_interface(text)
 
 
-def _is_valid(parse: Callable[[str], Any]) -> Callable[[str], bool]:
+def _is_valid(parse: Callable[[str], object]) -> Callable[[str], bool]:
     def check(text: str) -> bool:
         try:
             parse(text)

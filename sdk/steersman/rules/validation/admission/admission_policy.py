@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta, names
@@ -16,6 +16,17 @@ from steersman.rules.validation.admission.request_rules import (
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import (
+        MutatingAdmissionPolicy,
+        MutatingAdmissionPolicyBinding,
+        MutatingAdmissionPolicySpec,
+        ParamRef,
+        ValidatingAdmissionPolicy,
+        ValidatingAdmissionPolicyBinding,
+        ValidatingAdmissionPolicySpec,
+    )
+
 REASONS = ("Unauthorized", "Forbidden", "Invalid", "RequestEntityTooLarge")
 APPLY_CONFIGURATION, JSON_PATCH = "ApplyConfiguration", "JSONPatch"
 ACTIONS = ("Deny", "Warn", "Audit")
@@ -24,7 +35,7 @@ ANNOTATIONS_MAX = 20
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
-def validating_policy(obj: Any) -> list[FieldViolation]:
+def validating_policy(obj: ValidatingAdmissionPolicy) -> list[FieldViolation]:
     """Return the violations in a ValidatingAdmissionPolicy, with those of its expressions."""
     spec = obj.spec
     found = _policy(spec)
@@ -41,12 +52,12 @@ def validating_policy(obj: Any) -> list[FieldViolation]:
     if len(spec.audit_annotations) > ANNOTATIONS_MAX:
         found += violation("spec.auditAnnotations", f"{len(spec.audit_annotations)}, at most {ANNOTATIONS_MAX}")
     seen: set[str] = set()
-    for index, each in enumerate(spec.audit_annotations):
+    for index, annotation in enumerate(spec.audit_annotations):
         here = f"spec.auditAnnotations[{index}].key"
-        found += names.label_key(here, f"{obj.metadata.name}/{each.key}")
-        if each.key in seen:
-            found += violation(here, f"{names.show(each.key)} is a duplicate")
-        seen.add(each.key)
+        found += names.label_key(here, f"{obj.metadata.name}/{annotation.key}")
+        if annotation.key in seen:
+            found += violation(here, f"{names.show(annotation.key)} is a duplicate")
+        seen.add(annotation.key)
     if not found:
         from steersman.rules.admission.validating_policy import ValidatingPolicy
 
@@ -54,7 +65,7 @@ def validating_policy(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def mutating_policy(obj: Any) -> list[FieldViolation]:
+def mutating_policy(obj: MutatingAdmissionPolicy) -> list[FieldViolation]:
     """Return the violations in a MutatingAdmissionPolicy, with those of its expressions."""
     spec = obj.spec
     found = _policy(spec)
@@ -79,7 +90,7 @@ def mutating_policy(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _policy(spec: Any) -> list[FieldViolation]:
+def _policy(spec: MutatingAdmissionPolicySpec | ValidatingAdmissionPolicySpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if spec.HasField("param_kind"):
         for name, value in (("apiVersion", spec.param_kind.api_version), ("kind", spec.param_kind.kind)):
@@ -102,7 +113,7 @@ def _policy(spec: Any) -> list[FieldViolation]:
     return found
 
 
-def validating_binding(obj: Any) -> list[FieldViolation]:
+def validating_binding(obj: ValidatingAdmissionPolicyBinding) -> list[FieldViolation]:
     """Return the violations in a ValidatingAdmissionPolicyBinding."""
     found = binding(obj)
     actions = obj.spec.validation_actions
@@ -121,7 +132,7 @@ def validating_binding(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def binding(obj: Any) -> list[FieldViolation]:
+def binding(obj: MutatingAdmissionPolicyBinding | ValidatingAdmissionPolicyBinding) -> list[FieldViolation]:
     """Return the violations in a binding."""
     spec = obj.spec
     found = names.subdomain("spec.policyName", spec.policy_name)
@@ -132,7 +143,7 @@ def binding(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _parameters(field: str, reference: Any) -> list[FieldViolation]:
+def _parameters(field: str, reference: ParamRef) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if bool(reference.name) == reference.HasField("selector"):
         found += violation(field, "either name or selector is required")

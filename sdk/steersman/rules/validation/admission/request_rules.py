@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import MatchCondition, MatchResources, RuleWithOperations
 
 OPERATIONS = ("CREATE", "UPDATE", "DELETE", "CONNECT", "*")
 SCOPES = ("Cluster", "Namespaced", "*")
@@ -19,7 +23,7 @@ CONDITIONS_MAX = 64
 _RESOURCE = re.compile(r"(\*|[a-z0-9-]+)(/(\*|[a-zA-Z0-9-]+))?")
 
 
-def match_resources(field: str, message: Any, *, is_required: bool) -> list[FieldViolation]:
+def match_resources(field: str, message: MatchResources, *, is_required: bool) -> list[FieldViolation]:
     """Return the violations in a `MatchResources`."""
     found = one_of(f"{field}.matchPolicy", message.match_policy, MATCH_POLICIES)
     found += meta.selector(f"{field}.namespaceSelector", message.namespace_selector)
@@ -38,7 +42,7 @@ def match_resources(field: str, message: Any, *, is_required: bool) -> list[Fiel
     return found
 
 
-def rule(field: str, each: Any) -> list[FieldViolation]:
+def rule(field: str, each: RuleWithOperations) -> list[FieldViolation]:
     """Return the violations in a `RuleWithOperations`."""
     found: list[FieldViolation] = []
     for name, values in (
@@ -65,7 +69,7 @@ def rule(field: str, each: Any) -> list[FieldViolation]:
     return found
 
 
-def conditions(field: str, messages: Any) -> list[FieldViolation]:
+def conditions(field: str, messages: Sequence[MatchCondition]) -> list[FieldViolation]:
     """Return the violations in match conditions, without those of their expressions."""
     found: list[FieldViolation] = []
     if len(messages) > CONDITIONS_MAX:

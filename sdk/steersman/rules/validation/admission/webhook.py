@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta, names, webhook_address
@@ -16,16 +17,25 @@ from steersman.rules.validation.admission.request_rules import (
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import (
+        MutatingWebhook,
+        MutatingWebhookConfiguration,
+        ValidatingWebhook,
+        ValidatingWebhookConfiguration,
+    )
+
 SIDE_EFFECTS = ("None", "NoneOnDryRun")
 VERSION = "v1"
 TIMEOUT_S_MAX = 30
 
 
-def configuration(obj: Any) -> list[FieldViolation]:
+def configuration(obj: MutatingWebhookConfiguration | ValidatingWebhookConfiguration) -> list[FieldViolation]:
     """Return the violations in a configuration, with those of its expressions."""
     found: list[FieldViolation] = []
     seen: set[str] = set()
-    for index, each in enumerate(obj.webhooks):
+    webhooks: Sequence[MutatingWebhook | ValidatingWebhook] = obj.webhooks
+    for index, each in enumerate(webhooks):
         here = f"webhooks[{index}]"
         found += names.subdomain(f"{here}.name", each.name)
         if each.name.count(".") < 2:
@@ -44,7 +54,7 @@ def configuration(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _webhook(field: str, each: Any) -> list[FieldViolation]:
+def _webhook(field: str, each: MutatingWebhook | ValidatingWebhook) -> list[FieldViolation]:
     found = webhook_address.violations(f"{field}.clientConfig", each.client_config)
     for index, one in enumerate(each.rules):
         found += rule(f"{field}.rules[{index}]", one)
@@ -57,6 +67,6 @@ def _webhook(field: str, each: Any) -> list[FieldViolation]:
         found += violation(f"{field}.timeoutSeconds", f"{each.timeout_seconds}: must be from 1 to {TIMEOUT_S_MAX}")
     if VERSION not in each.admission_review_versions:
         found += violation(f"{field}.admissionReviewVersions", f"must include {VERSION}")
-    if "reinvocation_policy" in each.DESCRIPTOR.fields_by_name:
+    if hasattr(each, "reinvocation_policy"):
         found += one_of(f"{field}.reinvocationPolicy", each.reinvocation_policy, REINVOCATION_POLICIES)
     return found + conditions(f"{field}.matchConditions", each.match_conditions)

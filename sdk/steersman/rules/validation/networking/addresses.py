@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import ipaddress
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import LoadBalancerIngress, LoadBalancerStatus
+    from steersman.networking.v1 import IngressLoadBalancerIngress, IngressLoadBalancerStatus
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 
@@ -36,10 +41,11 @@ def network(field: str, text: str, found: list[FieldViolation]) -> Network | Non
         return None
 
 
-def load_balancer(field: str, status: Any) -> list[FieldViolation]:
+def load_balancer(field: str, status: LoadBalancerStatus | IngressLoadBalancerStatus) -> list[FieldViolation]:
     """Require a valid load balancer status: its ingress points."""
     found: list[FieldViolation] = []
-    for index, point in enumerate(status.ingress):
+    points: Sequence[LoadBalancerIngress | IngressLoadBalancerIngress] = status.ingress
+    for index, point in enumerate(points):
         here = f"{field}.ingress[{index}]"
         if point.ip:
             found += address(f"{here}.ip", point.ip)
@@ -47,7 +53,7 @@ def load_balancer(field: str, status: Any) -> list[FieldViolation]:
             found += names.subdomain(f"{here}.hostname", point.hostname)
             if not address("", point.hostname):
                 found += violation(f"{here}.hostname", f"{point.hostname} is an IP address: use the field ip")
-        if "ip_mode" in point.DESCRIPTOR.fields_by_name and point.HasField("ip_mode"):
+        if hasattr(point, "ip_mode") and point.HasField("ip_mode"):
             found += one_of(f"{here}.ipMode", point.ip_mode, ("VIP", "Proxy"))
             if not point.ip:
                 found += violation(f"{here}.ipMode", "not allowed without ip")

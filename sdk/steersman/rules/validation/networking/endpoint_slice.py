@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import ipaddress
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import reachable
+
+if TYPE_CHECKING:
+    from steersman.discovery.v1 import EndpointHints, EndpointSlice
 
 ENDPOINTS_MAX = 1000
 PORTS_MAX = 100
@@ -18,7 +21,7 @@ HINTS_MAX = 8
 _VERSIONS = {"IPv4": 4, "IPv6": 6}
 
 
-def endpoint_slice(obj: Any) -> list[FieldViolation]:
+def endpoint_slice(obj: EndpointSlice) -> list[FieldViolation]:
     """Return the violations in a slice."""
     found = one_of("addressType", obj.address_type, (*_VERSIONS, "FQDN"))
     if len(obj.endpoints) > ENDPOINTS_MAX:
@@ -60,18 +63,18 @@ def _address(field: str, kind: str, address: str) -> list[FieldViolation]:
     return found
 
 
-def _hints(field: str, hints: Any) -> list[FieldViolation]:
+def _hints(field: str, hints: EndpointHints) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for shown, given, rule in (
-        ("forZones", hints.for_zones, names.label_value),
-        ("forNodes", hints.for_nodes, names.subdomain),
+        ("forZones", [zone.name for zone in hints.for_zones], names.label_value),
+        ("forNodes", [node.name for node in hints.for_nodes], names.subdomain),
     ):
         if len(given) > HINTS_MAX:
             found += violation(f"{field}.{shown}", f"{len(given)} of them, at most {HINTS_MAX}")
         seen: set[str] = set()
-        for index, each in enumerate(given):
-            found += rule(f"{field}.{shown}[{index}].name", each.name)
-            if each.name in seen:
-                found += violation(f"{field}.{shown}[{index}].name", f"{each.name!r} is a duplicate")
-            seen.add(each.name)
+        for index, name in enumerate(given):
+            found += rule(f"{field}.{shown}[{index}].name", name)
+            if name in seen:
+                found += violation(f"{field}.{shown}[{index}].name", f"{name!r} is a duplicate")
+            seen.add(name)
     return found

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
@@ -10,10 +10,13 @@ from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import reachable
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import EndpointAddress, Endpoints
+
 PROTOCOLS = ("TCP", "UDP", "SCTP")
 
 
-def endpoints(obj: Any) -> list[FieldViolation]:
+def endpoints(obj: Endpoints) -> list[FieldViolation]:
     """Return the violations in Endpoints."""
     found: list[FieldViolation] = []
     for index, subset in enumerate(obj.subsets):
@@ -36,7 +39,7 @@ def endpoints(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _address(field: str, address: Any) -> list[FieldViolation]:
+def _address(field: str, address: EndpointAddress) -> list[FieldViolation]:
     found = reachable(f"{field}.ip", address.ip)
     if address.hostname:
         found += names.label_1123(f"{field}.hostname", address.hostname)

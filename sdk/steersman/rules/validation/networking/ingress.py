@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.networking.v1 import HTTPIngressPath, Ingress, IngressBackend, IngressClass
 
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 CONTROLLER_CHARACTERS_MAX = 250
@@ -20,7 +23,7 @@ _AMBIGUOUS_ENDS = ("/..", "/.")
 _CONTROLLER_PATH = re.compile(r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+")
 
 
-def ingress(obj: Any) -> list[FieldViolation]:
+def ingress(obj: Ingress) -> list[FieldViolation]:
     """Return the violations in an Ingress."""
     spec = obj.spec
     found: list[FieldViolation] = []
@@ -48,7 +51,7 @@ def ingress(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def created(obj: Any) -> list[FieldViolation]:
+def created(obj: Ingress) -> list[FieldViolation]:
     """Return the violations of rules that apply only to new Ingresses."""
     annotated = obj.metadata.annotations.get(CLASS_ANNOTATION)
     if obj.spec.HasField("ingress_class_name") and annotated not in (None, obj.spec.ingress_class_name):
@@ -64,7 +67,7 @@ def _host(field: str, host: str) -> list[FieldViolation]:
     return violation(field, f"{host} is an address: a host has a name")
 
 
-def _path(field: str, path: Any) -> list[FieldViolation]:
+def _path(field: str, path: HTTPIngressPath) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if not path.HasField("path_type"):
         found += violation(f"{field}.pathType", f"required: one of {', '.join(PATH_TYPES)}")
@@ -83,7 +86,7 @@ def _path(field: str, path: Any) -> list[FieldViolation]:
     return found + _backend(f"{field}.backend", path.backend)
 
 
-def _backend(field: str, backend: Any) -> list[FieldViolation]:
+def _backend(field: str, backend: IngressBackend) -> list[FieldViolation]:
     if backend.HasField("service") == backend.HasField("resource"):
         return violation(field, "needs exactly one of service and resource")
     found: list[FieldViolation] = []
@@ -105,7 +108,7 @@ def _backend(field: str, backend: Any) -> list[FieldViolation]:
     return found
 
 
-def ingress_class(obj: Any) -> list[FieldViolation]:
+def ingress_class(obj: IngressClass) -> list[FieldViolation]:
     """Return the violations in an IngressClass."""
     controller = obj.spec.controller
     found: list[FieldViolation] = []

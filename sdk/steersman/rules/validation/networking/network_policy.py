@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import ipaddress
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta, names
@@ -11,18 +12,21 @@ from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import Network, network
 
+if TYPE_CHECKING:
+    from steersman.networking.v1 import IPBlock, NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort
+
 PROTOCOLS = ("TCP", "UDP", "SCTP")
 TYPES = ("Ingress", "Egress")
 
 
-def network_policy(obj: Any) -> list[FieldViolation]:
+def network_policy(obj: NetworkPolicy) -> list[FieldViolation]:
     """Return the violations in a NetworkPolicy."""
     spec = obj.spec
     found = meta.selector("spec.podSelector", spec.pod_selector)
-    for index, rule in enumerate(spec.ingress):
-        found += _rule(f"spec.ingress[{index}]", rule.ports, "from", rule.from_peers)
-    for index, rule in enumerate(spec.egress):
-        found += _rule(f"spec.egress[{index}]", rule.ports, "to", rule.to)
+    for index, ingress in enumerate(spec.ingress):
+        found += _rule(f"spec.ingress[{index}]", ingress.ports, "from", ingress.from_peers)
+    for index, egress in enumerate(spec.egress):
+        found += _rule(f"spec.egress[{index}]", egress.ports, "to", egress.to)
     if len(spec.policy_types) > len(TYPES):
         found += violation("spec.policyTypes", f"{len(spec.policy_types)} types, at most {len(TYPES)}")
     for index, each in enumerate(spec.policy_types):
@@ -30,7 +34,9 @@ def network_policy(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _rule(field: str, ports: Any, shown: str, peers: Any) -> list[FieldViolation]:
+def _rule(
+    field: str, ports: Sequence[NetworkPolicyPort], shown: str, peers: Sequence[NetworkPolicyPeer]
+) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for index, port in enumerate(ports):
         found += _port(f"{field}.ports[{index}]", port)
@@ -39,7 +45,7 @@ def _rule(field: str, ports: Any, shown: str, peers: Any) -> list[FieldViolation
     return found
 
 
-def _port(field: str, port: Any) -> list[FieldViolation]:
+def _port(field: str, port: NetworkPolicyPort) -> list[FieldViolation]:
     found = one_of(f"{field}.protocol", port.protocol, PROTOCOLS)
     named = port.port.type == 1
     if port.HasField("port") and named:
@@ -55,7 +61,7 @@ def _port(field: str, port: Any) -> list[FieldViolation]:
     return found
 
 
-def _peer(field: str, peer: Any) -> list[FieldViolation]:
+def _peer(field: str, peer: NetworkPolicyPeer) -> list[FieldViolation]:
     selects = peer.HasField("pod_selector") or peer.HasField("namespace_selector")
     found = meta.selector(f"{field}.podSelector", peer.pod_selector)
     found += meta.selector(f"{field}.namespaceSelector", peer.namespace_selector)
@@ -68,7 +74,7 @@ def _peer(field: str, peer: Any) -> list[FieldViolation]:
     return found
 
 
-def _block(field: str, block: Any) -> list[FieldViolation]:
+def _block(field: str, block: IPBlock) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     whole = network(f"{field}.cidr", block.cidr, found)
     for index, text in enumerate(block.except_cidrs):

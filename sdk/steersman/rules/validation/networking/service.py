@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.services import ip_families
@@ -11,6 +11,9 @@ from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import address, load_balancer, network, reachable
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import Service, ServiceSpec
+
 TYPES = ("ClusterIP", "NodePort", "LoadBalancer", "ExternalName")
 PROTOCOLS = ("TCP", "UDP", "SCTP")
 AFFINITY_SECONDS_MAX = 86400
@@ -18,7 +21,7 @@ DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 _NO_ADDRESSES = "a Service of type ExternalName has none"
 
 
-def validate(obj: Any) -> list[FieldViolation]:
+def validate(obj: Service) -> list[FieldViolation]:
     """Return the violations in a Service."""
     spec = obj.spec
     found = one_of("spec.type", spec.type, TYPES)
@@ -49,7 +52,7 @@ def validate(obj: Any) -> list[FieldViolation]:
     return found + _load_balancer(spec)
 
 
-def _load_balancer(spec: Any) -> list[FieldViolation]:
+def _load_balancer(spec: ServiceSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for index, text in enumerate(spec.load_balancer_source_ranges):
         network(f"spec.loadBalancerSourceRanges[{index}]", text.strip(" "), found)
@@ -70,7 +73,7 @@ def _load_balancer(spec: Any) -> list[FieldViolation]:
     return found
 
 
-def status(obj: Any) -> list[FieldViolation]:
+def status(obj: Service) -> list[FieldViolation]:
     """Return the violations in a Service's status."""
     found = load_balancer("status.loadBalancer", obj.status.load_balancer)
     if obj.status.load_balancer.ingress and obj.spec.type != "LoadBalancer":
@@ -78,7 +81,7 @@ def status(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _addresses(spec: Any) -> list[FieldViolation]:
+def _addresses(spec: ServiceSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if spec.cluster_ips and spec.cluster_ips[0] != spec.cluster_ip:
         found += violation("spec.clusterIPs[0]", "must be the same as spec.clusterIP")
@@ -90,7 +93,7 @@ def _addresses(spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _families(spec: Any, addresses: int) -> list[FieldViolation]:
+def _families(spec: ServiceSpec, addresses: int) -> list[FieldViolation]:
     """Return the violations in the IP families; `addresses` is the number of cluster IPs that belong to them."""
     if spec.type == "ExternalName":
         given = (("ipFamilyPolicy", spec.HasField("ip_family_policy")), ("ipFamilies", bool(spec.ip_families)))
@@ -120,7 +123,7 @@ def _families(spec: Any, addresses: int) -> list[FieldViolation]:
     return found
 
 
-def _ports(spec: Any) -> list[FieldViolation]:
+def _ports(spec: ServiceSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen_names: set[str] = set()
     seen_ports: set[tuple[str, int]] = set()
@@ -155,7 +158,7 @@ def _ports(spec: Any) -> list[FieldViolation]:
     return found
 
 
-def validate_update(new: Any, old: Any) -> list[FieldViolation]:
+def validate_update(new: Service, old: Service) -> list[FieldViolation]:
     """Return the changes to a Service that are not allowed."""
     was, is_ = old.spec.cluster_ip, new.spec.cluster_ip
     kept = "ExternalName" not in (old.spec.type, new.spec.type)
@@ -171,7 +174,7 @@ def validate_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _family_changes(new: Any, old: Any) -> list[FieldViolation]:
+def _family_changes(new: ServiceSpec, old: ServiceSpec) -> list[FieldViolation]:
     """Return the changes of IP families that are not allowed: the second one comes and goes with the policy alone."""
     found: list[FieldViolation] = []
     for name, was, is_ in (

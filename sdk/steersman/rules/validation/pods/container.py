@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import PurePosixPath
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
@@ -15,6 +16,10 @@ from steersman.rules.validation.pods.environment import environment
 from steersman.rules.validation.pods.probe import probes
 from steersman.rules.validation.pods.volumes import PULL_POLICIES
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import ContainerPort, ContainerResizePolicy, PodSpec, VolumeMount
+    from steersman.messages.types import ContainerLike
+
 RESTART_POLICIES = ("Always", "OnFailure", "Never")
 RESTART_RULES_MAX = 20
 EXIT_CODES_MAX = 255
@@ -22,14 +27,14 @@ EXIT_CODES_MAX = 255
 HostPorts = set[tuple[str, str, int]]
 
 
-def containers(field: str, spec: Any, volumes: set[str]) -> list[FieldViolation]:
+def containers(field: str, spec: PodSpec, volumes: set[str]) -> list[FieldViolation]:
     """Return the violations in the containers of a pod's spec; `volumes` are the names of the pod's volumes."""
     found: list[FieldViolation] = []
     if not spec.containers:
         found += violation(f"{field}.containers", "required: at least one container")
     seen: set[str] = set()
     host_ports: HostPorts = set()
-    groups = (
+    groups: Sequence[tuple[str, Sequence[ContainerLike]]] = (
         ("initContainers", spec.init_containers),
         ("containers", spec.containers),
         ("ephemeralContainers", [each.ephemeral_container_common for each in spec.ephemeral_containers]),
@@ -49,7 +54,7 @@ def containers(field: str, spec: Any, volumes: set[str]) -> list[FieldViolation]
     return found
 
 
-def _init(field: str, container: Any) -> list[FieldViolation]:
+def _init(field: str, container: ContainerLike) -> list[FieldViolation]:
     sidecar = container.HasField("restart_policy") and container.restart_policy == "Always"
     found: list[FieldViolation] = []
     for name, shown in (
@@ -63,7 +68,9 @@ def _init(field: str, container: Any) -> list[FieldViolation]:
     return found
 
 
-def _container(field: str, container: Any, spec: Any, volumes: set[str], host_ports: HostPorts) -> list[FieldViolation]:
+def _container(
+    field: str, container: ContainerLike, spec: PodSpec, volumes: set[str], host_ports: HostPorts
+) -> list[FieldViolation]:
     found = [] if container.image else violation(f"{field}.image", "required")
     found += one_of(f"{field}.imagePullPolicy", container.image_pull_policy, PULL_POLICIES)
     found += one_of(
@@ -82,7 +89,7 @@ def _container(field: str, container: Any, spec: Any, volumes: set[str], host_po
     return found + probes(field, container, spec.termination_grace_period_seconds)
 
 
-def _ports(field: str, ports: Any, host_ports: HostPorts) -> list[FieldViolation]:
+def _ports(field: str, ports: Sequence[ContainerPort], host_ports: HostPorts) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen: set[str] = set()
     for index, port in enumerate(ports):
@@ -106,7 +113,7 @@ def _ports(field: str, ports: Any, host_ports: HostPorts) -> list[FieldViolation
     return found
 
 
-def _resize(field: str, policies: Any, restart_policy: str) -> list[FieldViolation]:
+def _resize(field: str, policies: Sequence[ContainerResizePolicy], restart_policy: str) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen: set[str] = set()
     for index, policy in enumerate(policies):
@@ -121,7 +128,7 @@ def _resize(field: str, policies: Any, restart_policy: str) -> list[FieldViolati
     return found
 
 
-def _restart(field: str, container: Any) -> list[FieldViolation]:
+def _restart(field: str, container: ContainerLike) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if container.HasField("restart_policy"):
         found += one_of(f"{field}.restartPolicy", container.restart_policy, RESTART_POLICIES)
@@ -138,7 +145,7 @@ def _restart(field: str, container: Any) -> list[FieldViolation]:
     return found
 
 
-def _mounts(field: str, container: Any, volumes: set[str]) -> list[FieldViolation]:
+def _mounts(field: str, container: ContainerLike, volumes: set[str]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen: set[str] = set()
     for index, mount in enumerate(container.volume_mounts):
@@ -159,7 +166,7 @@ def _mounts(field: str, container: Any, volumes: set[str]) -> list[FieldViolatio
     return found
 
 
-def _propagation(field: str, mount: Any, *, privileged: bool) -> list[FieldViolation]:
+def _propagation(field: str, mount: VolumeMount, *, privileged: bool) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if mount.HasField("mount_propagation"):
         choices = ("None", "HostToContainer", "Bidirectional")
@@ -178,7 +185,7 @@ def _propagation(field: str, mount: Any, *, privileged: bool) -> list[FieldViola
     return found
 
 
-def _devices(field: str, container: Any, volumes: set[str]) -> list[FieldViolation]:
+def _devices(field: str, container: ContainerLike, volumes: set[str]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     mounted = {mount.name for mount in container.volume_mounts}
     paths = {mount.mount_path for mount in container.volume_mounts}

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.configuration import key
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import EnvVar, ObjectFieldSelector, ResourceFieldSelector
+    from steersman.messages.types import ContainerLike
 
 # Fields of the pod that environment variables and downward API volumes can contain.
 VARIABLE_FIELDS = frozenset(
@@ -34,7 +38,7 @@ _SIZES = ("1", *(f"1{unit}" for unit in ("k", "M", "G", "T", "P", "E", "Ki", "Mi
 _NAME = re.compile(r"[ -<>-~]+")
 
 
-def environment(field: str, container: Any) -> list[FieldViolation]:
+def environment(field: str, container: ContainerLike) -> list[FieldViolation]:
     """Return the violations in the variables of a container, which stands at `field`."""
     found: list[FieldViolation] = []
     for index, variable in enumerate(container.env):
@@ -56,7 +60,7 @@ def environment(field: str, container: Any) -> list[FieldViolation]:
     return found
 
 
-def _value_from(field: str, variable: Any) -> list[FieldViolation]:
+def _value_from(field: str, variable: EnvVar) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     source = variable.value_from
     given = [each for each, _ in source.ListFields()]
@@ -84,7 +88,7 @@ def _value_from(field: str, variable: Any) -> list[FieldViolation]:
     return found
 
 
-def field_of_pod(field: str, reference: Any, allowed: frozenset[str]) -> list[FieldViolation]:
+def field_of_pod(field: str, reference: ObjectFieldSelector, allowed: frozenset[str]) -> list[FieldViolation]:
     """Require a reference to a field of the pod itself, or to one of its labels or annotations."""
     path = reference.field_path
     if reference.api_version != "v1":
@@ -101,7 +105,7 @@ def field_of_pod(field: str, reference: Any, allowed: frozenset[str]) -> list[Fi
     return violation(f"{field}.fieldPath", f"{show(path)} is not one of {', '.join(sorted(allowed))}")
 
 
-def amount_of_container(field: str, reference: Any, *, named: bool) -> list[FieldViolation]:
+def amount_of_container(field: str, reference: ResourceFieldSelector, *, named: bool) -> list[FieldViolation]:
     """Require a valid resourceFieldRef; with `named`, it must name the container."""
     found: list[FieldViolation] = []
     if named and not reference.container_name:

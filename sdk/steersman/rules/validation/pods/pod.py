@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.nodes.heartbeats import FAILOVER, is_fenced
@@ -14,6 +14,10 @@ from steersman.rules.validation.names import violation
 from steersman.rules.validation.networking.addresses import address
 from steersman.rules.validation.pods import container, resources, scheduling, security
 from steersman.rules.validation.pods.volumes import claim_names, volumes
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod, PodSpec, PodTemplateSpec, Toleration
+    from steersman.meta.v1 import ObjectMeta
 
 RESTART_POLICIES = ("Always", "OnFailure", "Never")
 GRACE_SECONDS_MAX = 10 * 365 * 86400
@@ -26,12 +30,12 @@ HOST_NAME_CHARACTERS_MAX = 64
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 
 
-def validate(obj: Any) -> list[FieldViolation]:
+def validate(obj: Pod) -> list[FieldViolation]:
     """Return the violations in a Pod."""
     return of_object(obj) + of_spec(obj.spec)
 
 
-def of_object(obj: Any) -> list[FieldViolation]:
+def of_object(obj: Pod) -> list[FieldViolation]:
     """Return the violations of the rules that concern more than a pod's spec."""
     found = _annotations("metadata.annotations", obj.metadata)
     if obj.metadata.name:
@@ -39,7 +43,7 @@ def of_object(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def of_spec(spec: Any) -> list[FieldViolation]:
+def of_spec(spec: PodSpec) -> list[FieldViolation]:
     """Return the violations in a pod's spec."""
     found = pod_spec("spec", spec)
     for group, members in (("containers", spec.containers), ("initContainers", spec.init_containers)):
@@ -54,7 +58,7 @@ def of_spec(spec: Any) -> list[FieldViolation]:
     return found
 
 
-def template(field: str, obj: Any, *, claims: Iterable[str] = ()) -> list[FieldViolation]:
+def template(field: str, obj: PodTemplateSpec, *, claims: Iterable[str] = ()) -> list[FieldViolation]:
     """Return the violations in the pod template at `field`; `claims` as for `pod_spec`."""
     found = names.labels(f"{field}.metadata.labels", obj.metadata.labels)
     found += names.annotation_map(f"{field}.metadata.annotations", obj.metadata.annotations)
@@ -64,7 +68,7 @@ def template(field: str, obj: Any, *, claims: Iterable[str] = ()) -> list[FieldV
     return found + pod_spec(f"{field}.spec", obj.spec, claims=claims)
 
 
-def created(obj: Any) -> list[FieldViolation]:
+def created(obj: Pod) -> list[FieldViolation]:
     """Return the violations of rules that apply only to new pods."""
     found: list[FieldViolation] = []
     if obj.spec.ephemeral_containers:
@@ -76,7 +80,7 @@ def created(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _annotations(field: str, metadata: Any) -> list[FieldViolation]:
+def _annotations(field: str, metadata: ObjectMeta) -> list[FieldViolation]:
     cost = metadata.annotations.get(DELETION_COST)
     if cost is None:
         return []
@@ -86,7 +90,7 @@ def _annotations(field: str, metadata: Any) -> list[FieldViolation]:
     return violation(f"{field}[{DELETION_COST}]", f"{names.show(cost)} is not a whole number of 32 bits")
 
 
-def pod_spec(field: str, spec: Any, *, claims: Iterable[str] = ()) -> list[FieldViolation]:
+def pod_spec(field: str, spec: PodSpec, *, claims: Iterable[str] = ()) -> list[FieldViolation]:
     """Return the violations in the pod spec at `field`.
 
     Args:
@@ -122,7 +126,7 @@ def pod_spec(field: str, spec: Any, *, claims: Iterable[str] = ()) -> list[Field
     return found
 
 
-def _names(field: str, spec: Any) -> list[FieldViolation]:
+def _names(field: str, spec: PodSpec) -> list[FieldViolation]:
     """Return the violations in the pod's host name and in its references to other objects."""
     found: list[FieldViolation] = []
     for each, shown in (("hostname", "hostname"), ("subdomain", "subdomain")):
@@ -155,7 +159,7 @@ def _names(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _dns(field: str, spec: Any) -> list[FieldViolation]:
+def _dns(field: str, spec: PodSpec) -> list[FieldViolation]:
     found = one_of(f"{field}.dnsPolicy", spec.dns_policy, DNS_POLICIES)
     config, here = spec.dns_config, f"{field}.dnsConfig"
     if spec.dns_policy == "None" and not config.nameservers:
@@ -178,7 +182,7 @@ def _dns(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _resources(field: str, spec: Any) -> list[FieldViolation]:
+def _resources(field: str, spec: PodSpec) -> list[FieldViolation]:
     """Return the violations in the pod-level resources, resource claims and overhead."""
     found: list[FieldViolation] = []
     if spec.HasField("resources"):
@@ -206,7 +210,7 @@ def _resources(field: str, spec: Any) -> list[FieldViolation]:
 _MUTABLE = ("active_deadline_seconds", "tolerations", "scheduling_gates")
 
 
-def validate_update(new: Any, old: Any) -> list[FieldViolation]:
+def validate_update(new: Pod, old: Pod) -> list[FieldViolation]:
     """Return the changes to a pod that are not allowed.
 
     Allowed are other images, a shorter deadline, more tolerations and fewer scheduling gates.
@@ -247,14 +251,14 @@ def validate_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _without_time(toleration: Any) -> bytes:
+def _without_time(toleration: Toleration) -> bytes:
     copy = type(toleration)()
     copy.CopyFrom(toleration)
     copy.ClearField("toleration_seconds")
     return frozen(copy)
 
 
-def _deadline(new: Any, old: Any) -> list[FieldViolation]:
+def _deadline(new: PodSpec, old: PodSpec) -> list[FieldViolation]:
     """Require that a deadline is not removed or extended."""
     if not old.HasField("active_deadline_seconds"):
         return []

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import not_negative, one_of
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import HTTPGetAction, LifecycleHandler, Probe, ProbeHandler
+    from steersman.messages.types import ContainerLike
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 _HEADER = re.compile(r"[-A-Za-z0-9]+")
@@ -23,7 +27,7 @@ SIGNALS = (
 )
 
 
-def probes(field: str, container: Any, grace_s: int) -> list[FieldViolation]:
+def probes(field: str, container: ContainerLike, grace_s: int) -> list[FieldViolation]:
     """Return the violations in a container's probes and hooks; `grace_s` is the pod's termination grace period."""
     found: list[FieldViolation] = []
     for name, shown in (
@@ -51,7 +55,7 @@ def probes(field: str, container: Any, grace_s: int) -> list[FieldViolation]:
     return found
 
 
-def _probe(field: str, probe: Any, grace_s: int) -> list[FieldViolation]:
+def _probe(field: str, probe: Probe, grace_s: int) -> list[FieldViolation]:
     found = _handler(field, probe.handler, grace_s)
     found += not_negative(f"{field}.initialDelaySeconds", probe.initial_delay_seconds)
     for shown, value in (
@@ -68,7 +72,7 @@ def _probe(field: str, probe: Any, grace_s: int) -> list[FieldViolation]:
     return found
 
 
-def _handler(field: str, handler: Any, grace_s: int) -> list[FieldViolation]:
+def _handler(field: str, handler: LifecycleHandler | ProbeHandler, grace_s: int) -> list[FieldViolation]:
     given = [each.json_name for each, _ in handler.ListFields()]
     if len(given) != 1:
         what = f"{', '.join(given)} are given" if given else "none is given"
@@ -91,7 +95,7 @@ def _handler(field: str, handler: Any, grace_s: int) -> list[FieldViolation]:
     return found + _http_get(here, action) if name == "httpGet" else found
 
 
-def _http_get(field: str, action: Any) -> list[FieldViolation]:
+def _http_get(field: str, action: HTTPGetAction) -> list[FieldViolation]:
     """Require an HTTP request without line breaks, which could inject headers."""
     found = one_of(f"{field}.scheme", action.scheme, ("HTTP", "HTTPS"))
     for shown, text in (("path", action.path), ("host", action.host)):

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
 from steersman.rules.validation.names import show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ResourceRequirements
 
 HUGE_PAGES = "hugepages-"
 STANDARD = ("cpu", "memory", "ephemeral-storage")
@@ -25,7 +28,9 @@ def can_be_overcommitted(name: str) -> bool:
     return not is_extended(name) and not name.startswith(HUGE_PAGES)
 
 
-def requirements(field: str, wanted: Any, *, known: tuple[str, ...] = STANDARD) -> list[FieldViolation]:
+def requirements(
+    field: str, wanted: ResourceRequirements, *, known: tuple[str, ...] = STANDARD
+) -> list[FieldViolation]:
     """Return the violations in requests and limits at `field`; `known` are the allowed names without a domain."""
     found: list[FieldViolation] = []
     values: dict[str, dict[str, Decimal]] = {"limits": {}, "requests": {}}
@@ -93,7 +98,7 @@ def _name(field: str, name: str, known: tuple[str, ...]) -> list[FieldViolation]
     return []
 
 
-def claims(field: str, wanted: Any, of_pod: set[str]) -> list[FieldViolation]:
+def claims(field: str, wanted: ResourceRequirements, of_pod: set[str]) -> list[FieldViolation]:
     """Require that a container's resource claims exist in the pod and are not repeated."""
     found: list[FieldViolation] = []
     whole: set[str] = set()

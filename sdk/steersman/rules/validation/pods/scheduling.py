@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.selectors import SelectorError, requirement
@@ -12,11 +13,22 @@ from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import (
+        Affinity,
+        NodeSelector,
+        NodeSelectorTerm,
+        PodAffinityTerm,
+        PodSpec,
+        Toleration,
+        TopologySpreadConstraint,
+    )
+
 _INTEGER = re.compile(r"-?(0|[1-9][0-9]{0,18})")
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
 
-def validate(field: str, spec: Any) -> list[FieldViolation]:
+def validate(field: str, spec: PodSpec) -> list[FieldViolation]:
     """Return the violations in a pod's node selector, tolerations, affinity and topology spread constraints."""
     found = names.labels(f"{field}.nodeSelector", spec.node_selector)
     for index, each in enumerate(spec.tolerations):
@@ -41,7 +53,7 @@ def validate(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _spread_options(field: str, constraint: Any) -> list[FieldViolation]:
+def _spread_options(field: str, constraint: TopologySpreadConstraint) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, shown in (("node_affinity_policy", "nodeAffinityPolicy"), ("node_taints_policy", "nodeTaintsPolicy")):
         if constraint.HasField(name):
@@ -54,7 +66,9 @@ def _spread_options(field: str, constraint: Any) -> list[FieldViolation]:
     return found
 
 
-def _label_keys(field: str, shown: str, keys: Any, term: Any) -> list[FieldViolation]:
+def _label_keys(
+    field: str, shown: str, keys: Sequence[str], term: PodAffinityTerm | TopologySpreadConstraint
+) -> list[FieldViolation]:
     """Return the violations in matchLabelKeys or mismatchLabelKeys, which extend a new pod's selector."""
     found: list[FieldViolation] = []
     selector = term.label_selector
@@ -68,7 +82,7 @@ def _label_keys(field: str, shown: str, keys: Any, term: Any) -> list[FieldViola
     return found
 
 
-def toleration(field: str, wanted: Any) -> list[FieldViolation]:
+def toleration(field: str, wanted: Toleration) -> list[FieldViolation]:
     """Return the violations in a toleration."""
     found: list[FieldViolation] = []
     if wanted.key:
@@ -90,7 +104,7 @@ def toleration(field: str, wanted: Any) -> list[FieldViolation]:
     return found
 
 
-def _affinity(field: str, affinity: Any) -> list[FieldViolation]:
+def _affinity(field: str, affinity: Affinity) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     node = affinity.node_affinity
     required = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -113,7 +127,7 @@ def _affinity(field: str, affinity: Any) -> list[FieldViolation]:
     return found
 
 
-def node_selector(field: str, selector: Any) -> list[FieldViolation]:
+def node_selector(field: str, selector: NodeSelector) -> list[FieldViolation]:
     """Return the violations in a node selector."""
     terms = selector.node_selector_terms
     found = [] if terms else violation(f"{field}.nodeSelectorTerms", "required: at least one term")
@@ -126,7 +140,7 @@ def _weight(field: str, weight: int) -> list[FieldViolation]:
     return [] if 1 <= weight <= 100 else violation(f"{field}.weight", f"{weight} is not from 1 to 100")
 
 
-def _node_term(field: str, term: Any) -> list[FieldViolation]:
+def _node_term(field: str, term: NodeSelectorTerm) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for index, expression in enumerate(term.match_expressions):
         try:
@@ -142,7 +156,7 @@ def _node_term(field: str, term: Any) -> list[FieldViolation]:
     return found
 
 
-def _pod_term(field: str, term: Any) -> list[FieldViolation]:
+def _pod_term(field: str, term: PodAffinityTerm) -> list[FieldViolation]:
     found = names.label_key(f"{field}.topologyKey", term.topology_key)
     found += meta.selector(f"{field}.labelSelector", term.label_selector)
     found += meta.selector(f"{field}.namespaceSelector", term.namespace_selector)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import is_local_path, show, violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodSecurityContext, PodSpec, SeccompProfile, SecurityContext
 
 ID_MAX = 2**31 - 1
 PATH_BYTES_MAX = 4095
@@ -17,7 +20,7 @@ _IPC = ("kernel.shm", "kernel.msg", "kernel.sem", "fs.mqueue.")
 _SYSCTL = re.compile(r"[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?(?:[./][a-z0-9](?:[-_a-z0-9]*[a-z0-9])?)*")
 
 
-def of_container(field: str, context: Any, *, host_users: bool) -> list[FieldViolation]:
+def of_container(field: str, context: SecurityContext, *, host_users: bool) -> list[FieldViolation]:
     """Return the violations in a container's security context; `host_users`: the pod uses the host's user namespace."""
     found = _shared(field, context)
     if context.HasField("proc_mount"):
@@ -34,7 +37,7 @@ def of_container(field: str, context: Any, *, host_users: bool) -> list[FieldVio
     return found
 
 
-def of_pod(field: str, spec: Any) -> list[FieldViolation]:
+def of_pod(field: str, spec: PodSpec) -> list[FieldViolation]:
     """Return the violations in the security context and host namespaces of the pod spec at `field`."""
     context, here = spec.security_context, f"{field}.securityContext"
     found = _shared(here, context)
@@ -60,7 +63,7 @@ def of_pod(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _shared(field: str, context: Any) -> list[FieldViolation]:
+def _shared(field: str, context: PodSecurityContext | SecurityContext) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, shown in (("run_as_user", "runAsUser"), ("run_as_group", "runAsGroup")):
         if context.HasField(name):
@@ -75,7 +78,7 @@ def _id(field: str, number: int) -> list[FieldViolation]:
     return [] if 0 <= number <= ID_MAX else violation(field, f"{number} is not from 0 to {ID_MAX}")
 
 
-def _profile(field: str, profile: Any) -> list[FieldViolation]:
+def _profile(field: str, profile: SeccompProfile) -> list[FieldViolation]:
     found = one_of(f"{field}.type", profile.type, PROFILES)
     here, path = f"{field}.localhostProfile", profile.localhost_profile
     if profile.type != "Localhost":
@@ -92,7 +95,7 @@ def _profile(field: str, profile: Any) -> list[FieldViolation]:
     return found
 
 
-def _sysctls(field: str, spec: Any) -> list[FieldViolation]:
+def _sysctls(field: str, spec: PodSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen: set[str] = set()
     for index, sysctl in enumerate(spec.security_context.sysctls):

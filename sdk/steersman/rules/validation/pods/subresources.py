@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.pods.qos import qos_class
 from steersman.rules.pods.static_pods import MIRROR
 from steersman.rules.validation.names import violation
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import EphemeralContainer, Pod, ResourceRequirements
 
 RESIZABLE = ("cpu", "memory")
 # Forbidden in ephemeral containers, which are not restarted and have no readiness.
@@ -22,7 +25,7 @@ _NOT_EPHEMERAL = (
 )
 
 
-def take_ephemeral_containers(pod: Any, wanted: Any) -> list[FieldViolation]:
+def take_ephemeral_containers(pod: Pod, wanted: Pod) -> list[FieldViolation]:
     """Copy the ephemeral containers of another object, with defaults, to a pod; return the violations."""
     found = _not_static(pod)
     field = "spec.ephemeralContainers"
@@ -43,7 +46,7 @@ def take_ephemeral_containers(pod: Any, wanted: Any) -> list[FieldViolation]:
     return found
 
 
-def _new(field: str, container: Any, targets: set[str]) -> list[FieldViolation]:
+def _new(field: str, container: EphemeralContainer, targets: set[str]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     common = container.ephemeral_container_common
     for name in _NOT_EPHEMERAL:
@@ -61,7 +64,7 @@ def _new(field: str, container: Any, targets: set[str]) -> list[FieldViolation]:
     return found
 
 
-def take_resources(pod: Any, wanted: Any) -> list[FieldViolation]:
+def take_resources(pod: Pod, wanted: Pod) -> list[FieldViolation]:
     """Copy the requests and limits of another object's containers to a pod; return the violations."""
     found = _not_static(pod)
     before = qos_class(pod.spec)
@@ -90,7 +93,7 @@ def take_resources(pod: Any, wanted: Any) -> list[FieldViolation]:
     return found
 
 
-def _changed(field: str, new: Any, old: Any) -> list[FieldViolation]:
+def _changed(field: str, new: ResourceRequirements, old: ResourceRequirements) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for part in ("requests", "limits"):
         now, was = getattr(new, part), getattr(old, part)
@@ -106,7 +109,7 @@ def _changed(field: str, new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _not_static(pod: Any) -> list[FieldViolation]:
+def _not_static(pod: Pod) -> list[FieldViolation]:
     if MIRROR in pod.metadata.annotations:
         return violation("", "a static pod can only be changed in its file on the node")
     return []

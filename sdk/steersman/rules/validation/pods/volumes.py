@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names, quantities
@@ -12,12 +13,23 @@ from steersman.rules.validation.pods.environment import FILE_FIELDS, amount_of_c
 from steersman.rules.validation.signers import KEY_TYPES, lifetime, signer_name, user_annotations
 from steersman.rules.validation.storage import claim, volume
 
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.core.v1 import (
+        DownwardAPIVolumeFile,
+        KeyToPath,
+        PodCertificateProjection,
+        ProjectedVolumeSource,
+        Volume,
+    )
+
 TOKEN_S_MIN, TOKEN_S_MAX = 600, 1 << 32
 CERTIFICATE_PATHS = ("credential_bundle_path", "key_path", "certificate_chain_path")
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")
 
 
-def volumes(field: str, given: Any, found: list[FieldViolation]) -> set[str]:
+def volumes(field: str, given: Sequence[Volume], found: list[FieldViolation]) -> set[str]:
     """Validate the volumes of a pod; return their names.
 
     Args:
@@ -41,7 +53,7 @@ def volumes(field: str, given: Any, found: list[FieldViolation]) -> set[str]:
     return seen
 
 
-def claim_names(field: str, given: Any, pod: str) -> list[FieldViolation]:
+def claim_names(field: str, given: Sequence[Volume], pod: str) -> list[FieldViolation]:
     """Return the violations in the names of claims, which are made for the ephemeral volumes of a pod."""
     made = {f"{pod}-{each.name}": index for index, each in enumerate(given) if each.volume_source.HasField("ephemeral")}
     found = [each for name, index in made.items() for each in names.subdomain(f"{field}[{index}].name", name)]
@@ -79,7 +91,7 @@ def _source(field: str, name: str, source: Any) -> list[FieldViolation]:
     return found
 
 
-def _mode(field: str, message: Any, name: str) -> list[FieldViolation]:
+def _mode(field: str, message: Message, name: str) -> list[FieldViolation]:
     mode = getattr(message, name)
     if not message.HasField(name) or 0 <= mode <= 0o777:
         return []
@@ -93,7 +105,7 @@ def _path(field: str, text: str) -> list[FieldViolation]:
     return violation(field, f"{show(text)} is not a relative path without '..'")
 
 
-def _keys(field: str, items: Any) -> list[FieldViolation]:
+def _keys(field: str, items: Sequence[KeyToPath]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for index, item in enumerate(items):
         here = f"{field}.items[{index}]"
@@ -103,7 +115,7 @@ def _keys(field: str, items: Any) -> list[FieldViolation]:
     return found
 
 
-def _files(field: str, items: Any) -> list[FieldViolation]:
+def _files(field: str, items: Sequence[DownwardAPIVolumeFile]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for index, item in enumerate(items):
         here = f"{field}.items[{index}]"
@@ -117,7 +129,7 @@ def _files(field: str, items: Any) -> list[FieldViolation]:
     return found
 
 
-def _certificate(field: str, part: Any) -> list[FieldViolation]:
+def _certificate(field: str, part: PodCertificateProjection) -> list[FieldViolation]:
     found = signer_name(f"{field}.signerName", part.signer_name)
     found += one_of(f"{field}.keyType", part.key_type, KEY_TYPES)
     found += lifetime(f"{field}.maxExpirationSeconds", part.signer_name, part.max_expiration_seconds)
@@ -130,7 +142,7 @@ def _certificate(field: str, part: Any) -> list[FieldViolation]:
     return found
 
 
-def _projected(field: str, source: Any) -> list[FieldViolation]:
+def _projected(field: str, source: ProjectedVolumeSource) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     paths: set[str] = set()
     for index, each in enumerate(source.sources):

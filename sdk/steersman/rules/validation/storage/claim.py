@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
@@ -10,18 +11,21 @@ from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import violation
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import PersistentVolumeClaim, PersistentVolumeClaimSpec
+
 ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod")
 ALONE = "ReadWriteOncePod"
 VOLUME_MODES = ("Filesystem", "Block")
 STORAGE = "storage"
 
 
-def claim(obj: Any) -> list[FieldViolation]:
+def claim(obj: PersistentVolumeClaim) -> list[FieldViolation]:
     """Return the violations in a PersistentVolumeClaim."""
     return spec("spec", obj.spec)
 
 
-def spec(field: str, wanted: Any) -> list[FieldViolation]:
+def spec(field: str, wanted: PersistentVolumeClaimSpec) -> list[FieldViolation]:
     """Return the violations in a claim's spec, which stands at `field`."""
     found = access_modes(f"{field}.accessModes", wanted.access_modes)
     found += meta.selector(f"{field}.selector", wanted.selector)
@@ -39,7 +43,7 @@ def spec(field: str, wanted: Any) -> list[FieldViolation]:
     return found + _sources(field, wanted)
 
 
-def access_modes(field: str, modes: Any) -> list[FieldViolation]:
+def access_modes(field: str, modes: Sequence[str]) -> list[FieldViolation]:
     """Require at least one access mode; ReadWriteOncePod excludes all others."""
     found = [] if modes else violation(field, f"required: at least one of {', '.join(ACCESS_MODES)}")
     for index, mode in enumerate(modes):
@@ -58,7 +62,7 @@ def capacity(field: str, text: str) -> list[FieldViolation]:
     return [] if amount > 0 else violation(field, f"{text} is not greater than 0")
 
 
-def _sources(field: str, wanted: Any) -> list[FieldViolation]:
+def _sources(field: str, wanted: PersistentVolumeClaimSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, shown in (("data_source", "dataSource"), ("data_source_ref", "dataSourceRef")):
         if not wanted.HasField(name):
@@ -81,7 +85,7 @@ def _sources(field: str, wanted: Any) -> list[FieldViolation]:
     return found
 
 
-def claim_update(new: Any, old: Any) -> list[FieldViolation]:
+def claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim) -> list[FieldViolation]:
     """Return the changes to a claim that are not allowed.
 
     Allowed are unset fields that may be set once, and more storage for a bound claim.
@@ -105,7 +109,7 @@ def claim_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _growth(new: Any, old: Any) -> list[FieldViolation]:
+def _growth(new: PersistentVolumeClaim, old: PersistentVolumeClaim) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     field = "spec.resources"
     if new.spec.resources.limits != old.spec.resources.limits:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
@@ -11,10 +11,15 @@ from steersman.rules.validation.names import violation
 from steersman.rules.validation.storage import volume
 from steersman.rules.validation.storage.claim import VOLUME_MODES
 
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.snapshot.v1 import VolumeSnapshot, VolumeSnapshotClass, VolumeSnapshotContent
+
 POLICIES = ("Delete", "Retain")
 
 
-def snapshot(obj: Any) -> list[FieldViolation]:
+def snapshot(obj: VolumeSnapshot) -> list[FieldViolation]:
     """Return the violations in a VolumeSnapshot."""
     source = obj.spec.source
     found = _exactly_one("spec.source", source)
@@ -29,12 +34,12 @@ def snapshot(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def snapshot_update(new: Any, old: Any) -> list[FieldViolation]:
+def snapshot_update(new: VolumeSnapshot, old: VolumeSnapshot) -> list[FieldViolation]:
     """Return the changes to a VolumeSnapshot that are not allowed."""
     return unchanged(new.spec, old.spec, "spec", besides=("volume_snapshot_class_name",))
 
 
-def content(obj: Any) -> list[FieldViolation]:
+def content(obj: VolumeSnapshotContent) -> list[FieldViolation]:
     """Return the violations in a VolumeSnapshotContent."""
     spec = obj.spec
     found = one_of("spec.deletionPolicy", spec.deletion_policy, POLICIES)
@@ -48,7 +53,7 @@ def content(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def content_update(new: Any, old: Any) -> list[FieldViolation]:
+def content_update(new: VolumeSnapshotContent, old: VolumeSnapshotContent) -> list[FieldViolation]:
     """Return the changes to a VolumeSnapshotContent that are not allowed. Its snapshot's uid may be added."""
     mutable = ("deletion_policy", "volume_snapshot_class_name", "volume_snapshot_ref")
     found = unchanged(new.spec, old.spec, "spec", besides=mutable)
@@ -58,17 +63,17 @@ def content_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def snapshot_class(obj: Any) -> list[FieldViolation]:
+def snapshot_class(obj: VolumeSnapshotClass) -> list[FieldViolation]:
     """Return the violations in a VolumeSnapshotClass."""
     return volume.driver("driver", obj.driver) + one_of("deletionPolicy", obj.deletion_policy, POLICIES)
 
 
-def snapshot_class_update(new: Any, old: Any) -> list[FieldViolation]:
+def snapshot_class_update(new: VolumeSnapshotClass, old: VolumeSnapshotClass) -> list[FieldViolation]:
     """Return the changes to a VolumeSnapshotClass that are not allowed."""
     return unchanged(new, old, "", besides=("metadata",))
 
 
-def _exactly_one(field: str, source: Any) -> list[FieldViolation]:
+def _exactly_one(field: str, source: Message) -> list[FieldViolation]:
     given = [each.json_name for each, _ in source.ListFields()]
     if len(given) == 1:
         return []

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
@@ -10,6 +11,18 @@ from steersman.rules.validation import meta, names
 from steersman.rules.validation.meta import frozen, not_negative, one_of, unchanged
 from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.storage import volume
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import TopologySelectorTerm
+    from steersman.storage.v1 import (
+        CSIDriver,
+        CSINode,
+        CSIStorageCapacity,
+        StorageClass,
+        VolumeAttachment,
+        VolumeAttachmentStatus,
+        VolumeAttributesClass,
+    )
 
 PARAMETERS_MAX = 512
 PARAMETERS_BYTES_MAX = 256 * 1024
@@ -19,7 +32,7 @@ TOKEN_S_MIN, TOKEN_S_MAX = 600, 1 << 32
 UPDATE_PERIOD_S_MIN = 10
 
 
-def storage_class(obj: Any) -> list[FieldViolation]:
+def storage_class(obj: StorageClass) -> list[FieldViolation]:
     """Return the violations in a StorageClass."""
     if obj.provisioner:
         found = names.label_key("provisioner", obj.provisioner.lower())
@@ -37,7 +50,7 @@ def storage_class(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _parameters(parameters: Any) -> list[FieldViolation]:
+def _parameters(parameters: Mapping[str, str]) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if len(parameters) > PARAMETERS_MAX:
         found += violation("parameters", f"{len(parameters)} parameters, at most {PARAMETERS_MAX}")
@@ -51,7 +64,7 @@ def _parameters(parameters: Any) -> list[FieldViolation]:
     return found
 
 
-def _topology(field: str, term: Any) -> list[FieldViolation]:
+def _topology(field: str, term: TopologySelectorTerm) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     keys: set[str] = set()
     for index, expression in enumerate(term.match_label_expressions):
@@ -67,13 +80,13 @@ def _topology(field: str, term: Any) -> list[FieldViolation]:
     return found
 
 
-def storage_class_update(new: Any, old: Any) -> list[FieldViolation]:
+def storage_class_update(new: StorageClass, old: StorageClass) -> list[FieldViolation]:
     """Return the changes to a StorageClass that are not allowed."""
     mutable = ("metadata", "mount_options", "allow_volume_expansion", "allowed_topologies")
     return unchanged(new, old, "", besides=mutable)
 
 
-def attachment(obj: Any) -> list[FieldViolation]:
+def attachment(obj: VolumeAttachment) -> list[FieldViolation]:
     """Return the violations in a VolumeAttachment."""
     spec = obj.spec
     found = volume.driver("spec.attacher", spec.attacher)
@@ -91,7 +104,7 @@ def attachment(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def attachment_status(status: Any) -> list[FieldViolation]:
+def attachment_status(status: VolumeAttachmentStatus) -> list[FieldViolation]:
     """Return the violations in an attachment's status."""
     found: list[FieldViolation] = []
     for name, shown in (("attach_error", "attachError"), ("detach_error", "detachError")):
@@ -101,7 +114,7 @@ def attachment_status(status: Any) -> list[FieldViolation]:
     return found
 
 
-def csi_driver(obj: Any) -> list[FieldViolation]:
+def csi_driver(obj: CSIDriver) -> list[FieldViolation]:
     """Return the violations in a CSIDriver."""
     spec = obj.spec
     policies = ("ReadWriteOnceWithFSType", "File", "None")
@@ -125,14 +138,14 @@ def csi_driver(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def csi_driver_update(new: Any, old: Any) -> list[FieldViolation]:
+def csi_driver_update(new: CSIDriver, old: CSIDriver) -> list[FieldViolation]:
     """Return the changes to a CSIDriver that are not allowed."""
     fields = [field.name for field in old.spec.DESCRIPTOR.fields]
     besides = [name for name in fields if name not in ("attach_required", "volume_lifecycle_modes")]
     return unchanged(new.spec, old.spec, "spec", besides=besides)
 
 
-def csi_node(obj: Any) -> list[FieldViolation]:
+def csi_node(obj: CSINode) -> list[FieldViolation]:
     """Return the violations in a CSINode."""
     found: list[FieldViolation] = []
     seen: set[str] = set()
@@ -152,7 +165,7 @@ def csi_node(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def csi_node_update(new: Any, old: Any) -> list[FieldViolation]:
+def csi_node_update(new: CSINode, old: CSINode) -> list[FieldViolation]:
     """Return the changes to a CSINode that are not allowed; a driver's number of volumes may change."""
     before = {each.name: each for each in old.spec.drivers}
     found: list[FieldViolation] = []
@@ -162,7 +175,7 @@ def csi_node_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def storage_capacity(obj: Any) -> list[FieldViolation]:
+def storage_capacity(obj: CSIStorageCapacity) -> list[FieldViolation]:
     """Return the violations in a CSIStorageCapacity."""
     found = meta.selector("nodeTopology", obj.node_topology)
     if obj.storage_class_name:
@@ -181,17 +194,17 @@ def storage_capacity(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def storage_capacity_update(new: Any, old: Any) -> list[FieldViolation]:
+def storage_capacity_update(new: CSIStorageCapacity, old: CSIStorageCapacity) -> list[FieldViolation]:
     """Return the changes to a CSIStorageCapacity that are not allowed."""
     return unchanged(new, old, "", besides=("metadata", "capacity", "maximum_volume_size"))
 
 
-def attributes_class(obj: Any) -> list[FieldViolation]:
+def attributes_class(obj: VolumeAttributesClass) -> list[FieldViolation]:
     """Return the violations in a VolumeAttributesClass."""
     found = volume.driver("driverName", obj.driver_name) + _parameters(obj.parameters)
     return found if obj.parameters else found + violation("parameters", "required: at least one")
 
 
-def attributes_class_update(new: Any, old: Any) -> list[FieldViolation]:
+def attributes_class_update(new: VolumeAttributesClass, old: VolumeAttributesClass) -> list[FieldViolation]:
     """Return the changes to a VolumeAttributesClass that are not allowed."""
     return unchanged(new, old, "", besides=("metadata",))

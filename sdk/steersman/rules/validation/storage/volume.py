@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import PurePosixPath
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import names
@@ -12,6 +12,16 @@ from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.pods.scheduling import node_selector
 from steersman.rules.validation.storage import claim
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import (
+        AzureDiskVolumeSource,
+        CSIPersistentVolumeSource,
+        ISCSIPersistentVolumeSource,
+        PersistentVolume,
+        PersistentVolumeSource,
+        PersistentVolumeSpec,
+    )
 
 RECLAIM_POLICIES = ("Retain", "Delete", "Recycle")
 DRIVER_CHARACTERS_MAX = 63
@@ -52,12 +62,12 @@ _ISCSI_NAME = re.compile(
 )
 
 
-def volume(obj: Any) -> list[FieldViolation]:
+def volume(obj: PersistentVolume) -> list[FieldViolation]:
     """Return the violations in a PersistentVolume."""
     return spec("spec", obj.spec)
 
 
-def spec(field: str, wanted: Any) -> list[FieldViolation]:
+def spec(field: str, wanted: PersistentVolumeSpec) -> list[FieldViolation]:
     """Return the violations in the volume spec at `field`."""
     found = claim.access_modes(f"{field}.accessModes", wanted.access_modes)
     if claim.STORAGE not in wanted.capacity:
@@ -91,7 +101,7 @@ def spec(field: str, wanted: Any) -> list[FieldViolation]:
     return found
 
 
-def _source(field: str, source: Any) -> list[FieldViolation]:
+def _source(field: str, source: PersistentVolumeSource) -> list[FieldViolation]:
     given = [each for each, _ in source.ListFields()]
     if len(given) != 1:
         what = f"{', '.join(each.json_name for each in given)} are given" if given else "none is given"
@@ -140,7 +150,7 @@ def storage(field: str, name: str, source: Any) -> list[FieldViolation]:
     return found
 
 
-def _iscsi(field: str, source: Any) -> list[FieldViolation]:
+def _iscsi(field: str, source: ISCSIPersistentVolumeSource) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for shown, value, given in (
         ("iqn", source.iqn, bool(source.iqn)),
@@ -153,7 +163,7 @@ def _iscsi(field: str, source: Any) -> list[FieldViolation]:
     return found
 
 
-def _azure_disk(field: str, source: Any) -> list[FieldViolation]:
+def _azure_disk(field: str, source: AzureDiskVolumeSource) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if source.HasField("caching_mode"):
         found += one_of(f"{field}.cachingMode", source.caching_mode, ("None", "ReadOnly", "ReadWrite"))
@@ -174,7 +184,7 @@ def driver(field: str, name: str) -> list[FieldViolation]:
     return names.subdomain(field, name.lower())
 
 
-def _secrets(field: str, source: Any) -> list[FieldViolation]:
+def _secrets(field: str, source: CSIPersistentVolumeSource) -> list[FieldViolation]:
     """Require a namespace in references to a CSI driver's Secrets."""
     found: list[FieldViolation] = []
     for each, value in source.ListFields():
@@ -190,7 +200,7 @@ def _secrets(field: str, source: Any) -> list[FieldViolation]:
 _EXPANSION = ("controller_expand_secret_ref", "node_expand_secret_ref")
 
 
-def volume_update(new: Any, old: Any) -> list[FieldViolation]:
+def volume_update(new: PersistentVolume, old: PersistentVolume) -> list[FieldViolation]:
     """Return the changes to a PersistentVolume that are not allowed."""
     found: list[FieldViolation] = []
     if _place(new) != _place(old):
@@ -202,7 +212,7 @@ def volume_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _place(obj: Any) -> Any:
+def _place(obj: PersistentVolume) -> PersistentVolumeSource:
     source = type(obj.spec.persistent_volume_source)()
     source.CopyFrom(obj.spec.persistent_volume_source)
     if source.HasField("csi"):

@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import path_segment, violation
+
+if TYPE_CHECKING:
+    from steersman.autoscaling.v2 import (
+        CrossVersionObjectReference,
+        HorizontalPodAutoscaler,
+        HPAScalingRules,
+        MetricSpec,
+        MetricTarget,
+    )
+    from steersman.messages.types import Quantity
 
 STABILIZATION_S_MAX = 3600
 PERIOD_S_MAX = 1800
@@ -24,7 +34,7 @@ METRICS: dict[str, tuple[str, tuple[str, ...]]] = {
 _TARGETS = {"Utilization": "average_utilization", "Value": "value", "AverageValue": "average_value"}
 
 
-def autoscaler(obj: Any) -> list[FieldViolation]:
+def autoscaler(obj: HorizontalPodAutoscaler) -> list[FieldViolation]:
     """Return the violations in a HorizontalPodAutoscaler."""
     spec = obj.spec
     least = 0 if any(metric.type in ("Object", "External") for metric in spec.metrics) else 1
@@ -47,14 +57,14 @@ def autoscaler(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _reference(field: str, reference: Any) -> list[FieldViolation]:
+def _reference(field: str, reference: CrossVersionObjectReference) -> list[FieldViolation]:
     found = path_segment(f"{field}.kind", reference.kind) + path_segment(f"{field}.name", reference.name)
     if reference.api_version.count("/") > 1:
         found += violation(f"{field}.apiVersion", "is a group, '/' and a version")
     return found
 
 
-def _metric(field: str, metric: Any) -> list[FieldViolation]:
+def _metric(field: str, metric: MetricSpec) -> list[FieldViolation]:
     found = one_of(f"{field}.type", metric.type, tuple(METRICS))
     if found:
         return found
@@ -78,13 +88,13 @@ def _metric(field: str, metric: Any) -> list[FieldViolation]:
     return found + _target(f"{here}.target", source.target, targets)
 
 
-def _target(field: str, target: Any, targets: tuple[str, ...]) -> list[FieldViolation]:
+def _target(field: str, target: MetricTarget, targets: tuple[str, ...]) -> list[FieldViolation]:
     found = one_of(f"{field}.type", target.type, targets)
     given = [kind for kind, name in _TARGETS.items() if target.HasField(name)]
     for kind in given:
         name = _TARGETS[kind]
         here = f"{field}.{target.DESCRIPTOR.fields_by_name[name].json_name}"
-        found += _figure(here, getattr(target, name), whole=kind == "Utilization")
+        found += _figure(here, getattr(target, name))
         if kind not in targets:
             found += violation(here, f"makes no sense here: the target is one of {', '.join(targets)}")
     wanted = _TARGETS.get(target.type)
@@ -96,8 +106,8 @@ def _target(field: str, target: Any, targets: tuple[str, ...]) -> list[FieldViol
     return found
 
 
-def _figure(field: str, value: Any, *, whole: bool) -> list[FieldViolation]:
-    if whole:
+def _figure(field: str, value: Quantity | int) -> list[FieldViolation]:
+    if isinstance(value, int):
         return [] if value > 0 else violation(field, f"{value} is not greater than 0")
     try:
         positive = quantity.parse(value.value) > 0
@@ -106,7 +116,7 @@ def _figure(field: str, value: Any, *, whole: bool) -> list[FieldViolation]:
     return [] if positive else violation(field, f"{value.value} is not greater than 0")
 
 
-def _rules(field: str, rules: Any) -> list[FieldViolation]:
+def _rules(field: str, rules: HPAScalingRules) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     window_s = rules.stabilization_window_seconds
     if not 0 <= window_s <= STABILIZATION_S_MAX:

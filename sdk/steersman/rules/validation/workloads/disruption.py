@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation import meta
@@ -10,8 +10,11 @@ from steersman.rules.validation.meta import not_negative, one_of
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.workloads.workload import at_most_all
 
+if TYPE_CHECKING:
+    from steersman.policy.v1 import PodDisruptionBudget, PodDisruptionBudgetStatus
 
-def budget(obj: Any) -> list[FieldViolation]:
+
+def budget(obj: PodDisruptionBudget) -> list[FieldViolation]:
     """Return the violations in a PodDisruptionBudget."""
     spec = obj.spec
     found: list[FieldViolation] = []
@@ -27,7 +30,7 @@ def budget(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def budget_status(status: Any) -> list[FieldViolation]:
+def budget_status(status: PodDisruptionBudgetStatus) -> list[FieldViolation]:
     """Return the violations in a budget's status."""
     found = meta.conditions("status.conditions", status.conditions)
     for name in ("disruptions_allowed", "current_healthy", "desired_healthy", "expected_pods"):

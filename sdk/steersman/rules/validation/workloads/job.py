@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.selectors import SelectorError, of_message
@@ -14,6 +14,10 @@ from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.pods import pod
 from steersman.rules.validation.workloads import cron, indexes
 from steersman.rules.workloads.templates import is_stored_form
+
+if TYPE_CHECKING:
+    from steersman.batch.v1 import CronJob, Job, JobSpec, PodFailurePolicyOnExitCodesRequirement
+    from steersman.core.v1 import PodTemplateSpec
 
 PARALLELISM_MAX = 100_000
 # Jobs with more completions than MANY have lower limits.
@@ -40,7 +44,7 @@ _COUNTS = (
 )
 
 
-def job(obj: Any) -> list[FieldViolation]:
+def job(obj: Job) -> list[FieldViolation]:
     """Return the violations in a Job."""
     found = _spec("spec", obj.spec)
     spec = obj.spec
@@ -71,7 +75,7 @@ def job(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _spec(field: str, spec: Any) -> list[FieldViolation]:
+def _spec(field: str, spec: JobSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, shown in _COUNTS:
         found += not_negative(f"{field}.{shown}", getattr(spec, name))
@@ -96,7 +100,7 @@ def _spec(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _indexing(field: str, spec: Any) -> list[FieldViolation]:
+def _indexing(field: str, spec: JobSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     indexed = spec.completion_mode == "Indexed"
     if spec.HasField("completion_mode"):
@@ -136,7 +140,7 @@ def _manager(field: str, value: str) -> list[FieldViolation]:
     return names.subdomain(field, match["domain"])
 
 
-def _failure_policy(field: str, spec: Any) -> list[FieldViolation]:
+def _failure_policy(field: str, spec: JobSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if spec.template.spec.restart_policy != "Never":
         found += violation(field, "only allowed if the template's restartPolicy is Never")
@@ -162,7 +166,9 @@ def _failure_policy(field: str, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _exit_codes(field: str, wanted: Any, containers: set[str]) -> list[FieldViolation]:
+def _exit_codes(
+    field: str, wanted: PodFailurePolicyOnExitCodesRequirement, containers: set[str]
+) -> list[FieldViolation]:
     found = one_of(f"{field}.operator", wanted.operator, ("In", "NotIn"))
     if wanted.HasField("container_name") and wanted.container_name not in containers:
         found += violation(f"{field}.containerName", f"the template has no container {show(wanted.container_name)}")
@@ -176,7 +182,7 @@ def _exit_codes(field: str, wanted: Any, containers: set[str]) -> list[FieldViol
     return found
 
 
-def _success_policy(field: str, spec: Any) -> list[FieldViolation]:
+def _success_policy(field: str, spec: JobSpec) -> list[FieldViolation]:
     rules = spec.success_policy.rules
     found: list[FieldViolation] = []
     if not 0 < len(rules) <= RULES_MAX:
@@ -209,7 +215,7 @@ _FROZEN = (
 )
 
 
-def job_update(new: Any, old: Any) -> list[FieldViolation]:
+def job_update(new: Job, old: Job) -> list[FieldViolation]:
     """Return the changes to a Job that are not allowed."""
     others = [field.name for field in old.spec.DESCRIPTOR.fields if field.name not in _FROZEN]
     found = unchanged(new.spec, old.spec, "spec", besides=others)
@@ -225,12 +231,12 @@ def job_update(new: Any, old: Any) -> list[FieldViolation]:
     return found
 
 
-def _may_be_placed(old: Any) -> bool:
+def _may_be_placed(old: Job) -> bool:
     """Return whether the scheduling directives may still change: the job is suspended, and its pods have ended."""
-    return bool(old.spec.suspend and not old.status.HasField("start_time"))
+    return old.spec.suspend and not old.status.HasField("start_time")
 
 
-def _template(template: Any, *, frozen: bool) -> Any:
+def _template(template: PodTemplateSpec, *, frozen: bool) -> PodTemplateSpec:
     """Return the immutable part of a template."""
     if frozen:
         return template
@@ -248,7 +254,7 @@ def _template(template: Any, *, frozen: bool) -> Any:
     return kept
 
 
-def cron_job(obj: Any) -> list[FieldViolation]:
+def cron_job(obj: CronJob) -> list[FieldViolation]:
     """Return the violations in a CronJob."""
     spec = obj.spec
     found: list[FieldViolation] = []

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import pairwise
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.validation.meta import not_negative
 from steersman.rules.validation.names import violation
 from steersman.rules.validation.workloads import indexes
+
+if TYPE_CHECKING:
+    from steersman.batch.v1 import Job, JobSpec, JobStatus, UncountedTerminatedPods
 
 # Conditions that cannot be removed once they are true.
 LASTING = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
@@ -23,7 +26,7 @@ _CONTRADICTIONS = (
 )
 
 
-def update(new: Any, old: Any) -> list[FieldViolation]:
+def update(new: Job, old: Job) -> list[FieldViolation]:
     """Return the violations in a job's new status.
 
     Violations that the old status has as well are ignored: the spec may have changed, and the status follows in steps.
@@ -32,11 +35,11 @@ def update(new: Any, old: Any) -> list[FieldViolation]:
     return [each for each in _wrong(new.status, new.spec) if each not in before] + _transitions(new, old)
 
 
-def _true(status: Any) -> set[str]:
+def _true(status: JobStatus) -> set[str]:
     return {condition.type for condition in status.conditions if condition.status == "True"}
 
 
-def _wrong(status: Any, spec: Any) -> list[FieldViolation]:
+def _wrong(status: JobStatus, spec: JobSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name in ("active", "succeeded", "failed", "ready", "terminating"):
         found += not_negative(f"status.{name}", getattr(status, name))
@@ -53,7 +56,7 @@ def _wrong(status: Any, spec: Any) -> list[FieldViolation]:
     return found + _times(status, true) + _ended(status, true) + _indexes(status, spec)
 
 
-def _uncounted(pods: Any) -> list[FieldViolation]:
+def _uncounted(pods: UncountedTerminatedPods) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     seen: set[str] = set()
     for name in ("succeeded", "failed"):
@@ -65,7 +68,7 @@ def _uncounted(pods: Any) -> list[FieldViolation]:
     return found
 
 
-def _times(status: Any, true: set[str]) -> list[FieldViolation]:
+def _times(status: JobStatus, true: set[str]) -> list[FieldViolation]:
     field = "status.completionTime"
     if not status.HasField("completion_time"):
         return violation(field, "required if the job is Complete") if "Complete" in true else []
@@ -76,7 +79,7 @@ def _times(status: Any, true: set[str]) -> list[FieldViolation]:
     return []
 
 
-def _ended(status: Any, true: set[str]) -> list[FieldViolation]:
+def _ended(status: JobStatus, true: set[str]) -> list[FieldViolation]:
     """Require that a finished job has a start time and no running pods."""
     if true.isdisjoint(ENDS):
         return []
@@ -91,7 +94,7 @@ def _ended(status: Any, true: set[str]) -> list[FieldViolation]:
     return found
 
 
-def _indexes(status: Any, spec: Any) -> list[FieldViolation]:
+def _indexes(status: JobStatus, spec: JobSpec) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if status.completed_indexes and spec.completion_mode != "Indexed":
         found += violation("status.completedIndexes", "only for jobs whose completionMode is Indexed")
@@ -111,11 +114,11 @@ def _indexes(status: Any, spec: Any) -> list[FieldViolation]:
     return found
 
 
-def _transitions(new: Any, old: Any) -> list[FieldViolation]:
+def _transitions(new: Job, old: Job) -> list[FieldViolation]:
     return [FieldViolation(f"status.{field}", text) for field, text in _taken_back(new, old)]
 
 
-def _taken_back(new: Any, old: Any) -> Iterator[tuple[str, str]]:
+def _taken_back(new: Job, old: Job) -> Iterator[tuple[str, str]]:
     is_, was, spec = new.status, old.status, new.spec
     for type_ in LASTING:
         if type_ in _true(was) - _true(is_):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.errors import FieldViolation
@@ -16,10 +16,32 @@ from steersman.rules.validation.names import violation
 from steersman.rules.validation.pods import pod
 from steersman.rules.validation.storage import claim
 
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steersman.apps.v1 import (
+        ControllerRevision,
+        DaemonSet,
+        DaemonSetSpec,
+        DaemonSetStatus,
+        Deployment,
+        DeploymentSpec,
+        DeploymentStatus,
+        ReplicaSet,
+        ReplicaSetSpec,
+        StatefulSet,
+        StatefulSetSpec,
+        StatefulSetStatus,
+    )
+    from steersman.core.v1 import PodTemplateSpec, ReplicationController
+    from steersman.meta.v1 import IntOrString
+
 _PERCENT = re.compile(r"[0-9]{1,9}%")
 
 
-def selector_and_template(spec: Any, *, claims: Iterable[str] = ()) -> list[FieldViolation]:
+def selector_and_template(
+    spec: DaemonSetSpec | DeploymentSpec | ReplicaSetSpec | StatefulSetSpec, *, claims: Iterable[str] = ()
+) -> list[FieldViolation]:
     """Return the violations in a selector and its pod template; `claims` as for `pod.pod_spec`."""
     found = meta.selector("spec.selector", spec.selector)
     if not spec.selector.match_labels and not spec.selector.match_expressions:
@@ -34,7 +56,7 @@ def selector_and_template(spec: Any, *, claims: Iterable[str] = ()) -> list[Fiel
     return found + _kept_running("spec.template", spec.template, claims)
 
 
-def _kept_running(field: str, template: Any, claims: Iterable[str] = ()) -> list[FieldViolation]:
+def _kept_running(field: str, template: PodTemplateSpec, claims: Iterable[str] = ()) -> list[FieldViolation]:
     """Return the violations in a pod template that requires restartPolicy Always."""
     found = pod.template(field, template, claims=claims)
     if template.spec.restart_policy != "Always":
@@ -44,14 +66,14 @@ def _kept_running(field: str, template: Any, claims: Iterable[str] = ()) -> list
     return found
 
 
-def count_or_percentage(field: str, value: Any) -> list[FieldViolation]:
+def count_or_percentage(field: str, value: IntOrString) -> list[FieldViolation]:
     """Require a non-negative number or a percentage."""
     if value.type == 1:
         return [] if _PERCENT.fullmatch(value.str_val) else violation(field, f"{value.str_val!r} is not a percentage")
     return not_negative(field, value.int_val)
 
 
-def at_most_all(field: str, value: Any) -> list[FieldViolation]:
+def at_most_all(field: str, value: IntOrString) -> list[FieldViolation]:
     """Require a non-negative number, or a percentage of at most 100."""
     found = count_or_percentage(field, value)
     if not found and value.type == 1 and int(value.str_val.removesuffix("%")) > 100:
@@ -59,7 +81,7 @@ def at_most_all(field: str, value: Any) -> list[FieldViolation]:
     return found
 
 
-def deployment(obj: Any) -> list[FieldViolation]:
+def deployment(obj: Deployment) -> list[FieldViolation]:
     """Return the violations in a Deployment."""
     spec = obj.spec
     found = not_negative("spec.replicas", spec.replicas)
@@ -81,18 +103,18 @@ def deployment(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def _is_zero(value: Any) -> bool:
+def _is_zero(value: IntOrString) -> bool:
     return not value.str_val.strip("0%") if value.type == 1 else value.int_val == 0
 
 
-def replica_set(obj: Any) -> list[FieldViolation]:
+def replica_set(obj: ReplicaSet) -> list[FieldViolation]:
     """Return the violations in a ReplicaSet."""
     found = not_negative("spec.replicas", obj.spec.replicas)
     found += not_negative("spec.minReadySeconds", obj.spec.min_ready_seconds)
     return found + selector_and_template(obj.spec)
 
 
-def daemon_set(obj: Any) -> list[FieldViolation]:
+def daemon_set(obj: DaemonSet) -> list[FieldViolation]:
     """Return the violations in a DaemonSet."""
     spec = obj.spec
     found = selector_and_template(spec)
@@ -113,7 +135,7 @@ def daemon_set(obj: Any) -> list[FieldViolation]:
     return found
 
 
-def daemon_set_warnings(obj: Any) -> list[str]:
+def daemon_set_warnings(obj: DaemonSet) -> list[str]:
     """Return warnings about a valid DaemonSet: with `maxSurge`, two pods on a node compete for the same host port."""
     surge = obj.spec.update_strategy.rolling_update.max_surge
     if _is_zero(surge):
@@ -126,7 +148,7 @@ def daemon_set_warnings(obj: Any) -> list[str]:
     ]
 
 
-def stateful_set(obj: Any) -> list[FieldViolation]:
+def stateful_set(obj: StatefulSet) -> list[FieldViolation]:
     """Return the violations in a StatefulSet."""
     spec = obj.spec
     found = not_negative("spec.replicas", spec.replicas)
@@ -174,13 +196,13 @@ _STATEFUL_SET_MUTABLE = (
 )
 
 
-def stateful_set_update(new: Any, old: Any) -> list[FieldViolation]:
+def stateful_set_update(new: StatefulSet, old: StatefulSet) -> list[FieldViolation]:
     """Return the changes to a StatefulSet that are not allowed."""
     besides = (*_STATEFUL_SET_MUTABLE, "volume_claim_templates") if _is_growth(new, old) else _STATEFUL_SET_MUTABLE
     return unchanged(new.spec, old.spec, "spec", besides=besides)
 
 
-def _is_growth(new: Any, old: Any) -> bool:
+def _is_growth(new: StatefulSet, old: StatefulSet) -> bool:
     """Return whether the claim templates differ in larger requests of storage only. Kubernetes allows no change."""
     templates = new.spec.volume_claim_templates, old.spec.volume_claim_templates
     if len(templates[0]) != len(templates[1]):
@@ -201,7 +223,7 @@ def _is_growth(new: Any, old: Any) -> bool:
     return True
 
 
-def replication_controller(obj: Any) -> list[FieldViolation]:
+def replication_controller(obj: ReplicationController) -> list[FieldViolation]:
     """Return the violations in a ReplicationController."""
     spec = obj.spec
     found = not_negative("spec.replicas", spec.replicas)
@@ -217,7 +239,7 @@ def replication_controller(obj: Any) -> list[FieldViolation]:
     return found + _kept_running("spec.template", spec.template)
 
 
-def controller_revision(obj: Any) -> list[FieldViolation]:
+def controller_revision(obj: ControllerRevision) -> list[FieldViolation]:
     """Return the violations in a ControllerRevision."""
     try:
         known = isinstance(json.loads(obj.data.raw), dict)
@@ -227,12 +249,14 @@ def controller_revision(obj: Any) -> list[FieldViolation]:
     return found + not_negative("revision", obj.revision)
 
 
-def selector_unchanged(new: Any, old: Any) -> list[FieldViolation]:
+def selector_unchanged(
+    new: DaemonSet | Deployment | ReplicaSet, old: DaemonSet | Deployment | ReplicaSet
+) -> list[FieldViolation]:
     """Require an unchanged selector."""
     return [] if new.spec.selector == old.spec.selector else violation("spec.selector", "field is immutable")
 
 
-def deployment_status(new: Any, old: Any) -> list[FieldViolation]:
+def deployment_status(new: Deployment, old: Deployment) -> list[FieldViolation]:
     """Return the violations in a Deployment's new status."""
     status = new.status
     found = _counts(status) + _collisions(status, old.status)
@@ -241,12 +265,12 @@ def deployment_status(new: Any, old: Any) -> list[FieldViolation]:
     return found + _at_most(status, "available_replicas", "ready_replicas")
 
 
-def daemon_set_status(new: Any, old: Any) -> list[FieldViolation]:
+def daemon_set_status(new: DaemonSet, old: DaemonSet) -> list[FieldViolation]:
     """Return the violations in a DaemonSet's new status."""
     return _counts(new.status) + _collisions(new.status, old.status)
 
 
-def stateful_set_status(new: Any, old: Any) -> list[FieldViolation]:
+def stateful_set_status(new: StatefulSet, old: StatefulSet) -> list[FieldViolation]:
     """Return the violations in a StatefulSet's new status."""
     status = new.status
     found = _counts(status) + _collisions(status, old.status)
@@ -255,7 +279,9 @@ def stateful_set_status(new: Any, old: Any) -> list[FieldViolation]:
     return found + _at_most(status, "available_replicas", "ready_replicas")
 
 
-def replica_set_status(new: Any, old: Any) -> list[FieldViolation]:
+def replica_set_status(
+    new: ReplicaSet | ReplicationController, old: ReplicaSet | ReplicationController
+) -> list[FieldViolation]:
     """Return the violations in a ReplicaSet's or ReplicationController's new status."""
     status = new.status
     found = _counts(status)
@@ -264,7 +290,7 @@ def replica_set_status(new: Any, old: Any) -> list[FieldViolation]:
     return found + _at_most(status, "available_replicas", "ready_replicas")
 
 
-def _counts(status: Any) -> list[FieldViolation]:
+def _counts(status: Message) -> list[FieldViolation]:
     """Require non-negative numbers in a status."""
     found: list[FieldViolation] = []
     for field, value in status.ListFields():
@@ -273,13 +299,16 @@ def _counts(status: Any) -> list[FieldViolation]:
     return found
 
 
-def _at_most(status: Any, name: str, bound: str) -> list[FieldViolation]:
+def _at_most(status: Message, name: str, bound: str) -> list[FieldViolation]:
     value, most = getattr(status, name), getattr(status, bound)
     shown, limit = (status.DESCRIPTOR.fields_by_name[each].json_name for each in (name, bound))
     return [] if value <= most else violation(f"status.{shown}", f"{value} is more than {limit}, {most}")
 
 
-def _collisions(new: Any, old: Any) -> list[FieldViolation]:
+def _collisions(
+    new: DaemonSetStatus | DeploymentStatus | StatefulSetStatus,
+    old: DaemonSetStatus | DeploymentStatus | StatefulSetStatus,
+) -> list[FieldViolation]:
     """Require that `collisionCount` does not decrease, because names are derived from it."""
     if new.collision_count < old.collision_count:
         return violation("status.collisionCount", f"may not decrease from {old.collision_count}")
