@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from difflib import unified_diff
-from typing import Any
 
 # Lines of a difference; the longest objects have thousands.
 LINES_MAX = 200
 
 
-def pytest_assertrepr_compare(op: str, left: Any, right: Any) -> list[str] | None:
+def pytest_assertrepr_compare(op: str, left: object, right: object) -> list[str] | None:
     """Return the explanation of a failed comparison; None for other values than two messages of a type."""
     # Importing protobuf here would slow down the tests of other projects.
     descriptor = getattr(type(left), "DESCRIPTOR", None)

@@ -208,7 +208,7 @@ def _check_open(descriptor: Any, step: str, path: str) -> None:
         raise ValueError(f"{path}: {descriptor.name}.{step}: {unknown_field(step, list(fields_of(descriptor)))}")
 
 
-def _text(value: Any) -> str:
+def _text(value: object) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, Message):

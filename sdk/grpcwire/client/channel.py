@@ -114,7 +114,7 @@ class MultiCallable:
         timeout: float | None = None,
         metadata: Iterable[tuple[str, str | bytes]] | None = None,
         wait_for_ready: bool | None = None,
-        **_ignored: Any,
+        **_ignored: object,
     ) -> ClientCall:
         """Start a call with one request, with an iterable of them, or with none, to `write` them afterwards."""
         call = ClientCall(

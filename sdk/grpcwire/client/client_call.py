@@ -206,11 +206,11 @@ class ClientCall:
         """Call `again` once if the server refuses the stream before processing it."""
         self._retry_callback = again
 
-    def feed(self, requests: AsyncIterable[Any] | Iterable[Any]) -> None:
+    def feed(self, requests: AsyncIterable[object] | Iterable[object]) -> None:
         """Send requests as the iterator yields them, then end the client's side."""
         self._feeding = self._loop.create_task(self._feed(requests))
 
-    async def _feed(self, requests: AsyncIterable[Any] | Iterable[Any]) -> None:
+    async def _feed(self, requests: AsyncIterable[object] | Iterable[object]) -> None:
         try:
             if isinstance(requests, AsyncIterable):
                 async for request in requests:
@@ -410,7 +410,7 @@ class ClientCall:
             raise self._error()
         return grpc.aio.EOF
 
-    async def write(self, request: Any) -> None:
+    async def write(self, request: object) -> None:
         """Send a request when flow control allows it. Raises AioRpcError if the call has failed."""
         try:
             await self._write(request)

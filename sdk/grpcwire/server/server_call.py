@@ -307,7 +307,7 @@ class ServerCall(CallContext):
             await result
         self.finish()
 
-    async def _decoded_requests(self, method: ServerMethod) -> Any:
+    async def _decoded_requests(self, method: ServerMethod) -> AsyncIterator[object]:
         async for raw in self.requests():
             yield method.decode(raw)
 
@@ -464,13 +464,13 @@ class ServerCall(CallContext):
         return self._method.decode(message)
 
     @override
-    async def write(self, message: Any) -> None:
+    async def write(self, message: object) -> None:
         assert self._method is not None
         if self.ended:
             raise asyncio.CancelledError
         await self.send(self._method.encode(message))
 
-    async def write_all(self, responses: Iterable[Any]) -> None:
+    async def write_all(self, responses: Iterable[object]) -> None:
         """Send several responses together, which costs less than one by one.
 
         This extends the interface of `grpc.aio`.

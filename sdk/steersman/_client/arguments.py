@@ -52,7 +52,7 @@ def applied_part(obj: Message, subresource: str) -> dict[str, Any]:
     return {"metadata": data.get("metadata"), "spec": {"replicas": data.get("spec", {}).get("replicas")}}
 
 
-def _json_of(value: Any) -> Any:
+def _json_of(value: object) -> object:
     from steersman.messages import codec
 
     if isinstance(value, Message):

@@ -127,7 +127,7 @@ def load_file(path: Path, unquoted: Unquoted = Unquoted.AS_KUBECTL) -> Any:
 class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
     """Writes multi-line strings as blocks, and no aliases."""
 
-    def ignore_aliases(self, data: Any) -> bool:
+    def ignore_aliases(self, data: object) -> bool:
         """Write values in full instead of aliases."""
         return True
 
@@ -144,7 +144,7 @@ def _represent_string(dumper: Any, value: str) -> Any:
 _Dumper.add_representer(str, _represent_string)
 
 
-def dump(documents: Iterable[Any]) -> str:
+def dump(documents: Iterable[object]) -> str:
     """Return plain data as YAML, one document each."""
     dumped: str = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
     return dumped

@@ -7,10 +7,13 @@ pods.by_index(BY_NAMESPACE, "default")
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.controller.informer import SharedObjects
 from steersman.rules.owners import controller_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod, Service
 
 BY_UID, BY_NAMESPACE, BY_CONTROLLER, BY_NODE = "uid", "namespace", "controller", "node"
 BY_LABEL, BY_SELECTOR = "label", "selector"
@@ -38,7 +41,7 @@ def orphan_namespace_of(obj: Any) -> list[str]:
     return [obj.metadata.namespace] if controller_of(obj) is None else []
 
 
-def node_of(pod: Any) -> list[str]:
+def node_of(pod: Pod) -> list[str]:
     """Index pods by their node."""
     return [pod.spec.node_name] if pod.spec.node_name else []
 
@@ -58,12 +61,12 @@ def with_labels(objects: SharedObjects[Any], namespace: str, labels: Mapping[str
     return [obj for obj in found if all(obj.metadata.labels.get(key) == value for key, value in labels.items())]
 
 
-def selector_of(service: Any) -> list[str]:
+def selector_of(service: Service) -> list[str]:
     """Index Services by their namespace and one label of their selector, for `services_of`."""
     return [_label(service.metadata.namespace, *label) for label in sorted(service.spec.selector.items())[:1]]
 
 
-def services_of(services: SharedObjects[Any], pod: Any) -> list[Any]:
+def services_of(services: SharedObjects[Service], pod: Pod) -> list[Service]:
     """Return the Services that select a pod. Needs the index `BY_SELECTOR`."""
     labels = pod.metadata.labels
     found = [each for value in label_of(pod) for each in services.by_index(BY_SELECTOR, value)]

@@ -190,16 +190,16 @@ class Manager:
             self.add(controller)
 
             def follow(source: Informer[Any], concerned: Concerned) -> None:
-                def changed(old: Any, new: Any) -> None:
+                def changed(old: Message | None, new: Message | None) -> None:
                     for key in concerned(old, new):
                         controller.enqueue(key)
 
                 source.on_change(changed)
 
-            def itself(old: Any, new: Any) -> list[Key]:
+            def itself(old: Message | None, new: Message | None) -> list[Key]:
                 return [key_of(new if new is not None else old)] if when is None or when(old, new) else []
 
-            def owners(old: Any, new: Any) -> list[Key]:
+            def owners(old: Message | None, new: Message | None) -> list[Key]:
                 return [key for obj in (old, new) if obj is not None and (key := owner_of(obj, of)) is not None]
 
             follow(own, itself)

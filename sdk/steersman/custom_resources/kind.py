@@ -8,7 +8,7 @@ import threading
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf import descriptor_pool
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
@@ -21,6 +21,9 @@ from steersman.kinds import Kind
 from steersman.messages import exact_values
 from steersman.rules.crd_descriptors import service_names, status_files
 from steersman.rules.crd_schema import schema
+
+if TYPE_CHECKING:
+    from steersman.apiextensions.v1 import CustomResourceDefinition, CustomResourceDefinitionVersion
 
 # The messages of different clusters, and of one kind over time, have the same names. Here they also have a package.
 PACKAGE = "steersman.custom"
@@ -38,12 +41,12 @@ class CustomKind(Kind):
         file: the encoded FileDescriptorProto of the version.
     """
 
-    definition: Any = field(repr=False, compare=False)
+    definition: CustomResourceDefinition = field(repr=False, compare=False)
     index: int = field(repr=False, compare=False)
     file: bytes = field(repr=False, compare=False)
 
     @property
-    def version_spec(self) -> Any:
+    def version_spec(self) -> CustomResourceDefinitionVersion:
         """The version in the definition: schema, subresources and columns."""
         return self.definition.spec.versions[self.index]
 
@@ -89,15 +92,15 @@ class CustomKind(Kind):
     @cached_property
     @override
     def has_status(self) -> bool:
-        return bool(self.version_spec.subresources.HasField("status"))
+        return self.version_spec.subresources.HasField("status")
 
 
-def kinds_of(definition: Any) -> list[CustomKind]:
+def kinds_of(definition: CustomResourceDefinition) -> list[CustomKind]:
     """Return the kind of each served version, the preferred one first. Empty if the definition is not established."""
     return [kind for kind in versions_of(definition) if kind.version_spec.served]
 
 
-def readable_kind(definition: Any) -> CustomKind | None:
+def readable_kind(definition: CustomResourceDefinition) -> CustomKind | None:
     """Return the served version in which all objects can be read; None without a served definition.
 
     That is the storage version, if it is served: a conversion webhook that fails makes the others unreadable.
@@ -106,7 +109,7 @@ def readable_kind(definition: Any) -> CustomKind | None:
     return next((kind for kind in served if kind.version_spec.storage), served[0] if served else None)
 
 
-def versions_of(definition: Any) -> list[CustomKind]:
+def versions_of(definition: CustomResourceDefinition) -> list[CustomKind]:
     """Return the kind of each version, also of those that are not served; otherwise as `kinds_of`."""
     if not any(each.type == "Established" and each.status == "True" for each in definition.status.conditions):
         return []

@@ -297,6 +297,6 @@ def to_yaml(objects: Iterable[Message]) -> str:
     return yaml_of(codec.encode_object(obj) for obj in objects)
 
 
-def yaml_of(documents: Iterable[Any]) -> str:
+def yaml_of(documents: Iterable[object]) -> str:
     """Return plain data as YAML, one document each."""
     return text.dump(documents)

@@ -21,7 +21,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cache
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from google.protobuf.descriptor import Descriptor, EnumDescriptor, FieldDescriptor
 from google.protobuf.message import Message
@@ -30,6 +30,11 @@ from steersman import kinds
 from steersman.messages import exact_values, older_versions
 from steersman.messages.conversion import is_inline as is_inline
 from steersman.messages.conversion import semantics as semantics
+
+if TYPE_CHECKING:
+    from google.protobuf.timestamp_pb2 import Timestamp
+
+    from steersman.messages.types import Time
 
 M = TypeVar("M", bound=Message)
 Path = tuple[str | int, ...]
@@ -159,7 +164,7 @@ def field_named(descriptor: Any, name: str) -> tuple[tuple[FieldDescriptor, ...]
     return _shape(descriptor).fields.get(name)
 
 
-def describe(value: Any) -> str:
+def describe(value: object) -> str:
     """Describe a value for messages: its type, and the value if it is short."""
     if value is None:
         return "null"
@@ -181,7 +186,7 @@ def describe(value: Any) -> str:
 
 def decode(
     message_class: type[M],
-    data: Any,
+    data: object,
     *,
     on_unknown: Callable[[DataProblem], None] | None = None,
     is_part: bool = False,
@@ -210,7 +215,7 @@ def decode(
     return message
 
 
-def decode_object(data: Any, *, on_unknown: Callable[[DataProblem], None] | None = None) -> Message:
+def decode_object(data: object, *, on_unknown: Callable[[DataProblem], None] | None = None) -> Message:
     """Convert plain data with apiVersion and kind to a message of that kind.
 
     Raises:
@@ -281,7 +286,7 @@ class _Decoder:
                 if field.json_name not in data:
                     exact_values.notes_of(message)[field.number] = exact_values.MISSING
 
-    def field(self, target: Message, field: FieldDescriptor, value: Any, path: Path) -> None:
+    def field(self, target: Message, field: FieldDescriptor, value: object, path: Path) -> None:
         if is_map(field):
             if not isinstance(value, Mapping):
                 self.fail(path, f"expected a mapping, got {describe(value)}")
@@ -368,7 +373,7 @@ class _Decoder:
                 self.fail((*path, name), f"expected {wanted!r}, got {describe(data[name])}")
         return {name: value for name, value in data.items() if name not in ("apiVersion", "kind")}
 
-    def scalar(self, field: FieldDescriptor, value: Any, path: Path) -> Any:
+    def scalar(self, field: FieldDescriptor, value: object, path: Path) -> Any:
         kind = field.cpp_type
         if field.type == FieldDescriptor.TYPE_BYTES:
             try:
@@ -410,7 +415,7 @@ class _Decoder:
         self.fail(path, f"expected a number, got {describe(value)}")
         return None
 
-    def enum(self, enum: EnumDescriptor, value: Any, path: Path) -> int | None:
+    def enum(self, enum: EnumDescriptor, value: object, path: Path) -> int | None:
         """Return the number of a value by its name. Only requests have enums; Kubernetes' objects have strings."""
         if isinstance(value, str) and value in enum.values_by_name:
             return int(enum.values_by_name[value].number)
@@ -422,7 +427,7 @@ def _is_metadata(field: FieldDescriptor) -> bool:
     return field.message_type is not None and field.message_type.full_name == _OBJECT_META
 
 
-def _key(key: Any) -> Any:
+def _key(key: object) -> object:
     """Return a map's key as text, as Kubernetes converts numbers and booleans in YAML."""
     if isinstance(key, bool):
         return str(key).lower()
@@ -456,7 +461,7 @@ def _meant(kind: str) -> str:
     return f"; did you mean {close[0]!r}?" if close else ""
 
 
-def _moment(value: Any) -> datetime:
+def _moment(value: object) -> datetime:
     if not isinstance(value, str):
         raise ValueError(value)
     moment = datetime.fromisoformat(value)
@@ -580,7 +585,7 @@ def encode_value(message: Any) -> Any:
     return encode(message)
 
 
-def show_time(stamp: Any) -> str:
+def show_time(stamp: Timestamp | Time) -> str:
     """Return a timestamp in Kubernetes' form: whole seconds, or microseconds if there are any."""
-    moment: datetime = stamp.ToDatetime(tzinfo=UTC)
+    moment = stamp.ToDatetime(tzinfo=UTC)
     return moment.isoformat(timespec="microseconds" if stamp.nanos else "seconds").replace("+00:00", "Z")

@@ -176,14 +176,14 @@ def _inline_rule(field: Field, convert: Convert | None) -> Rule:
     return rule
 
 
-def _texts(values: Any) -> Any:
+def _texts(values: object) -> object:
     if isinstance(values, str):
         # protobuf would take each character.
         raise TypeError("expected a list")
     return values
 
 
-def _quantity(value: Any) -> Any:
+def _quantity(value: object) -> object:
     if isinstance(value, str):
         return {"value": value}
     if isinstance(value, (int, float, Decimal)) and not isinstance(value, bool):
@@ -191,7 +191,7 @@ def _quantity(value: Any) -> Any:
     return value
 
 
-def _int_or_string(value: Any) -> Any:
+def _int_or_string(value: object) -> object:
     if isinstance(value, str):
         return {"type": 1, "str_val": value}
     if isinstance(value, int) and not isinstance(value, bool):
@@ -199,7 +199,7 @@ def _int_or_string(value: Any) -> Any:
     return value
 
 
-def message_of(descriptor: Descriptor, value: Any) -> Message:
+def message_of(descriptor: Descriptor, value: object) -> Message:
     """Return a message of a type from a message of the same type or from what people write for it.
 
     Raises:

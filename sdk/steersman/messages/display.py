@@ -16,6 +16,8 @@ from steersman.messages.conversion import fields_of
 if TYPE_CHECKING:
     from inspect import Signature
 
+    from google.protobuf.message import Message
+
 
 def extend(message_class: Any) -> None:
     """Let the messages of a class look like manifests, and document the class."""
@@ -40,7 +42,7 @@ def _value_of(message: Any) -> Any:
 
 
 def _repr(original: Any) -> Any:
-    def __repr__(self: Any) -> str:
+    def __repr__(self: Message) -> str:
         from steersman import kinds
         from steersman._yaml import text
         from steersman.messages import codec
@@ -57,7 +59,7 @@ def _repr(original: Any) -> Any:
     return __repr__
 
 
-def yaml_of_list(messages: Iterable[Any]) -> str:
+def yaml_of_list(messages: Iterable[Message]) -> str:
     """Return messages as a list in a manifest."""
     from steersman._yaml import text
     from steersman.messages import codec
@@ -71,7 +73,7 @@ def yaml_of_list(messages: Iterable[Any]) -> str:
 class _Documentation:
     """The documentation of a message class, read when somebody asks for it."""
 
-    def __get__(self, _obj: Any, message_class: Any = None) -> str:
+    def __get__(self, _obj: object, message_class: Any = None) -> str:
         descriptor = message_class.DESCRIPTOR
         text, documented = _documents().get(descriptor.full_name, ("", {}))
         fields = {name: found.descriptor for name, found in fields_of(descriptor).items() if name == found.name}
@@ -88,7 +90,7 @@ def _document_of(field: Any) -> str:
 class _Signature:
     """The signature of a message's constructor, from which prompts complete its arguments."""
 
-    def __get__(self, _obj: Any, message_class: Any = None) -> Signature:
+    def __get__(self, _obj: object, message_class: Any = None) -> Signature:
         from inspect import Parameter, Signature
 
         names = [name for name, field in fields_of(message_class.DESCRIPTOR).items() if name == field.name]

@@ -137,7 +137,7 @@ def _type_name(field: FieldDescriptor) -> str:
     return field.message_type.full_name if field.message_type is not None else ""
 
 
-def _is_inexact(held: FieldDescriptor, value: Any) -> bool:
+def _is_inexact(held: FieldDescriptor, value: object) -> bool:
     if value is None:
         return _type_name(held) != _RAW
     # Beyond 64 bits, Kubernetes has doubles too.

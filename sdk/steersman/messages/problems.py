@@ -18,7 +18,7 @@ _INTEGERS = {
 }
 
 
-def problem_of(descriptor: Descriptor, values: Mapping[str, Any]) -> str | None:
+def problem_of(descriptor: Descriptor, values: Mapping[str, object]) -> str | None:
     """Return the first problem of a message's fields, such as "spec.paused: expected True or False, got 'x'"."""
     from steersman.messages.codec import unknown_field
 
@@ -33,7 +33,7 @@ def problem_of(descriptor: Descriptor, values: Mapping[str, Any]) -> str | None:
     return None
 
 
-def _problem_of_field(field: FieldDescriptor, value: Any) -> str | None:
+def _problem_of_field(field: FieldDescriptor, value: object) -> str | None:
     entry = field.message_type
     if not field.is_repeated:
         return _problem_of_value(field, value)
@@ -53,7 +53,7 @@ def _problem_of_field(field: FieldDescriptor, value: Any) -> str | None:
     return None
 
 
-def _problem_of_value(field: FieldDescriptor, value: Any) -> str | None:
+def _problem_of_value(field: FieldDescriptor, value: object) -> str | None:
     if field.message_type is None:
         expected = _expected(field, value)
         return f": expected {expected}, got {value!r}" if expected is not None else None
@@ -68,7 +68,7 @@ def _problem_of_value(field: FieldDescriptor, value: Any) -> str | None:
     return f": expected a {field.message_type.name} or a dictionary, got {value!r}"
 
 
-def _expected(field: FieldDescriptor, value: Any) -> str | None:
+def _expected(field: FieldDescriptor, value: object) -> str | None:
     """Return the expected type of a scalar if the value has another."""
     if field.type == FieldDescriptor.TYPE_BYTES:
         return None if isinstance(value, bytes) else "bytes"

@@ -40,7 +40,7 @@ def extend() -> None:
     message_class.__int__ = lambda self: int(_number(self) or 0)
 
 
-def _number(value: Any) -> Decimal | None:
+def _number(value: object) -> Decimal | None:
     """Return the value of a quantity; None for other types."""
     from steersman import quantity
 
@@ -52,7 +52,7 @@ def _number(value: Any) -> Decimal | None:
 
 
 def _equals(original: Comparison) -> Comparison:
-    def __eq__(self: Any, other: object) -> bool:
+    def __eq__(self: StringValue, other: object) -> bool:
         text = other.value if isinstance(other, StringValue) else other
         if isinstance(text, Message):
             return original(self, text)
@@ -69,7 +69,7 @@ def _equals(original: Comparison) -> Comparison:
 def _computed(compute: Callable[[Any, Any], Any], *, is_reflected: bool = False) -> Callable[[Any, Any], Any]:
     """Return a method that computes or compares numbers; a reflected one has the second as `self`."""
 
-    def computed(self: Any, other: object) -> Any:
+    def computed(self: StringValue, other: object) -> Any:
         mine, number = _number(self), _number(other)
         if number is None:
             return NotImplemented

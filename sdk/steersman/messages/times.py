@@ -36,14 +36,13 @@ def extend() -> None:
     message_class.__rsub__ = lambda self, other: other - _like(self, other)
 
 
-def _like(stamp: Any, other: datetime) -> datetime:
+def _like(stamp: Timestamp, other: datetime) -> datetime:
     """Return the time as a datetime that can be compared with another one."""
-    moment: datetime = stamp.ToDatetime(UTC if other.tzinfo is not None else None)
-    return moment
+    return stamp.ToDatetime(UTC if other.tzinfo is not None else None)
 
 
 def _compared(compare: Callable[[Any, Any], Any], otherwise: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
-    def compared(self: Any, other: object) -> Any:
+    def compared(self: Timestamp, other: object) -> Any:
         if isinstance(other, Timestamp):
             return compare((self.seconds, self.nanos), (other.seconds, other.nanos))
         return compare(_like(self, other), other) if isinstance(other, datetime) else otherwise(self, other)

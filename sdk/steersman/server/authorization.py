@@ -22,7 +22,7 @@ class RestrictedHandler(grpc.GenericRpcHandler):
         self._rule = rule
 
     @override
-    def service(self, handler_call_details: Any) -> Any:
+    def service(self, handler_call_details: grpc.HandlerCallDetails) -> Any:
         found: Any = self._handler.service(handler_call_details)
         if found is None:
             return None
@@ -30,7 +30,7 @@ class RestrictedHandler(grpc.GenericRpcHandler):
         return found._replace(**restricted)
 
     def _checked(self, behaviour: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
-        def serve(request: Any, context: Any) -> Any:
+        def serve(request: object, context: Any) -> Any:
             if self._rule.admits(identity_of(context.auth_context())):
                 return behaviour(request, context)
             return context.abort(grpc.StatusCode.PERMISSION_DENIED, f"callers must be {self._rule}")

@@ -91,7 +91,7 @@ def _credentials(tls: TLSFiles, *, require_client: bool) -> grpc.ServerCredentia
     def read() -> tuple[bytes, ...]:
         return tuple(map(read_pem, paths))
 
-    def configuration(pem: tuple[bytes, ...]) -> Any:
+    def configuration(pem: tuple[bytes, ...]) -> grpc.ServerCertificateConfiguration:
         certificate, key, authority = pem
         return grpc.ssl_server_certificate_configuration([(key, certificate)], root_certificates=authority)
 
@@ -121,7 +121,7 @@ class _Handler(grpc.GenericRpcHandler):
         self._handler = handler
 
     @override
-    def service(self, handler_call_details: Any) -> Any:
+    def service(self, handler_call_details: grpc.HandlerCallDetails) -> Any:
         found: Any = self._handler.service(handler_call_details)
         if found is None:
             return None
@@ -133,15 +133,15 @@ class _UnknownMethod(grpc.GenericRpcHandler):
     """Names the method that does not exist, which grpcio does not."""
 
     @override
-    def service(self, handler_call_details: Any) -> Any:
-        async def refuse(_requests: Any, context: Any) -> None:
+    def service(self, handler_call_details: grpc.HandlerCallDetails) -> Any:
+        async def refuse(_requests: object, context: grpc.aio.ServicerContext[object, object]) -> None:
             await context.abort(grpc.StatusCode.UNIMPLEMENTED, f"unknown method {handler_call_details.method}")
 
         return grpc.stream_stream_rpc_method_handler(refuse)
 
 
 def _adapted(behaviour: Callable[[Any, Any], Any], method: str) -> Callable[[Any, Any], Any]:
-    async def serve(request: Any, grpcio_context: Any) -> Any:
+    async def serve(request: Any, grpcio_context: grpc.aio.ServicerContext[object, object]) -> Any:
         context = GrpcioContext(grpcio_context)
         if hasattr(request, "__aiter__"):
             request = _until_closed(request)
@@ -167,7 +167,7 @@ def _adapted(behaviour: Callable[[Any, Any], Any], method: str) -> Callable[[Any
     return serve
 
 
-async def _until_closed(requests: AsyncIterator[Any]) -> AsyncIterator[Any]:
+async def _until_closed(requests: AsyncIterator[object]) -> AsyncIterator[object]:
     """Iterate over the requests of a stream.
 
     When a client cancels a call, grpcio first ends the iteration as if the stream were complete, and cancels the
@@ -196,7 +196,7 @@ class GrpcioContext:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._context, name)
 
-    async def write_all(self, responses: Iterable[Any]) -> None:
+    async def write_all(self, responses: Iterable[object]) -> None:
         """Send several responses."""
         for response in responses:
             await self._context.write(response)

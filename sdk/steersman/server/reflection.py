@@ -7,9 +7,8 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterable, AsyncIterator, Iterable, Iterator
 from functools import cache
-from typing import Any
 
-from google.protobuf.descriptor_pb2 import FileDescriptorProto
+from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 from grpc_reflection.v1alpha import reflection, reflection_pb2
 from typing_extensions import override
 
@@ -37,7 +36,7 @@ class ReflectionServicer(reflection.aio.ReflectionServicer):  # type: ignore[mis
 
     @override
     async def ServerReflectionInfo(
-        self, request_iterator: AsyncIterable[reflection_pb2.ServerReflectionRequest], unused_context: Any
+        self, request_iterator: AsyncIterable[reflection_pb2.ServerReflectionRequest], unused_context: object
     ) -> AsyncIterator[reflection_pb2.ServerReflectionResponse]:
         async for request in request_iterator:
             response = self._answer_for_added(request)
@@ -50,7 +49,9 @@ class ReflectionServicer(reflection.aio.ReflectionServicer):  # type: ignore[mis
                     files[:] = [_complete(file) for file in files]
                 yield other
 
-    def _answer_for_added(self, request: Any) -> Any:
+    def _answer_for_added(
+        self, request: reflection_pb2.ServerReflectionRequest
+    ) -> reflection_pb2.ServerReflectionResponse | None:
         """Return the response to a request that concerns added services, or None."""
         response = reflection_pb2.ServerReflectionResponse(original_request=request)
         if request.HasField("list_services"):
@@ -83,7 +84,9 @@ class ReflectionServicer(reflection.aio.ReflectionServicer):  # type: ignore[mis
                 yield FileDescriptorProto.FromString(file)
 
 
-async def _only(request: Any) -> AsyncIterator[Any]:
+async def _only(
+    request: reflection_pb2.ServerReflectionRequest,
+) -> AsyncIterator[reflection_pb2.ServerReflectionRequest]:
     yield request
 
 
@@ -104,7 +107,7 @@ def with_absolute_names(file: FileDescriptorProto) -> FileDescriptorProto:
     copy = FileDescriptorProto()
     copy.CopyFrom(file)
 
-    def resolve(message: Any, scopes: list[tuple[str, set[str]]]) -> None:
+    def resolve(message: DescriptorProto, scopes: list[tuple[str, set[str]]]) -> None:
         path = f"{scopes[-1][0]}.{message.name}"
         inner = [*scopes, (path, {nested.name for nested in message.nested_type})]
         for field in message.field:

@@ -38,8 +38,10 @@ def handler_of(service: ServiceDescriptor, implementation: object) -> grpc.Gener
     return grpc.method_handlers_generic_handler(service.full_name, methods)
 
 
-def _answering(service: str, method: Callable[[Any], Awaitable[Message]]) -> Callable[[Any, Any], Awaitable[Message]]:
-    async def answer(request: Any, context: Any) -> Message:
+def _answering(
+    service: str, method: Callable[[Message], Awaitable[Message]]
+) -> Callable[[Any, Any], Awaitable[Message]]:
+    async def answer(request: Message, context: grpc.aio.ServicerContext[Message, Message]) -> Message:
         try:
             return await method(request)
         except errors.ApiError as error:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
 from steersman import errors
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 
 class Duplex:
@@ -35,7 +38,7 @@ class Duplex:
         self._call = self._open_call()
         await self.send(self.start)
 
-    async def send(self, request: Any) -> None:
+    async def send(self, request: Message) -> None:
         """Send a request; wait for flow control.
 
         Raises:

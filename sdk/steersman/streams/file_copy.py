@@ -18,13 +18,17 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator
 from contextlib import aclosing
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.core.v1.pod_pb2 import PodExecRequest, PodExecStart
 from steersman.streams import tar_stream
 from steersman.streams.path_extract import PathExtractor
 from steersman.streams.safe_extract import SafeExtractor, UnpackError, parts_of
 from steersman.streams.tar_stream import FILE, FOLDER, SYMLINK, ArchiveError, TarEntry
+
+if TYPE_CHECKING:
+    from steersman.client import Api
+    from steersman.core.v1 import PodExecResponse
 
 PIECE = 64 * 1024
 # Limit for error messages of tar.
@@ -316,7 +320,7 @@ async def stream_from(
 class _Run:
     """Commands in one container."""
 
-    def __init__(self, api: Any, pod: str, namespace: str, container: str) -> None:
+    def __init__(self, api: Api, pod: str, namespace: str, container: str) -> None:
         self._api = api
         self._start = PodExecStart(namespace=namespace or api.namespace, name=pod, container=container)
 
@@ -363,7 +367,7 @@ class _Run:
             raise CopyError("the container went away in the middle of it")
         raise CopyError(words or f"tar ended with {code}")
 
-    async def _call(self, command: list[str], data: AsyncIterator[bytes] | None) -> AsyncGenerator[Any]:
+    async def _call(self, command: list[str], data: AsyncIterator[bytes] | None) -> AsyncGenerator[PodExecResponse]:
         start = PodExecStart()
         start.CopyFrom(self._start)
         start.command.extend(command)

@@ -77,7 +77,7 @@ class Portal:
         finally:
             self._end(generator)
 
-    def _end(self, generator: AsyncGenerator[Any, None]) -> None:
+    def _end(self, generator: AsyncGenerator[object, None]) -> None:
         """Close a generator; safe in any thread, since the garbage collector may call it."""
         if self.closed or sys.is_finalizing():
             # Its loop has ended, or does not run in this thread: waiting for it would never end.
@@ -107,7 +107,7 @@ class Portal:
             self._loop.close()
 
 
-async def _close(generator: AsyncGenerator[Any, None]) -> None:
+async def _close(generator: AsyncGenerator[object, None]) -> None:
     await generator.aclose()
 
 

@@ -48,7 +48,7 @@ class UsageServer:
         """Close the port."""
         await self._server.stop(0)
 
-    async def _get(self, request: GetUsageRequest, context: Any) -> NodeUsage:
+    async def _get(self, request: GetUsageRequest, context: object) -> NodeUsage:
         found = NodeUsage()
         now = to_timestamp(self._clock.now())
         containers = [(pod, container.name) for pod in self._pods() for container in pod.spec.containers]
