@@ -11,7 +11,7 @@ from http.server import ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer
-from wsgiref.types import StartResponse, WSGIEnvironment
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from prometheus_client import CollectorRegistry, Metric, make_wsgi_app
 from prometheus_client.core import GaugeMetricFamily
@@ -26,7 +26,7 @@ REQUESTS_MAX = 32
 _REUSE = (socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
 
 
-def add_pages(application: Any, pages: Mapping[str, Callable[[], str]]) -> Any:
+def add_pages(application: WSGIApplication, pages: Mapping[str, Callable[[], str]]) -> WSGIApplication:
     """Return a WSGI application that also serves plain-text pages, given as path ("/proxyMode") and function."""
 
     def serve(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
@@ -69,7 +69,7 @@ class _Server(ThreadingHTTPServer, WSGIServer):
         self.setup_environ()
 
     @override
-    def process_request(self, request: Any, client_address: Any) -> None:
+    def process_request(self, request: Any, client_address: tuple[str, int]) -> None:
         """Serve a connection in a new thread, unless too many are busy."""
         if not self._slots.acquire(blocking=False):
             self.shutdown_request(request)
@@ -77,7 +77,7 @@ class _Server(ThreadingHTTPServer, WSGIServer):
         super().process_request(request, client_address)
 
     @override
-    def process_request_thread(self, request: Any, client_address: Any) -> None:
+    def process_request_thread(self, request: Any, client_address: tuple[str, int]) -> None:
         """Serve the connection and free its slot."""
         try:
             super().process_request_thread(request, client_address)
@@ -85,7 +85,7 @@ class _Server(ThreadingHTTPServer, WSGIServer):
             self._slots.release()
 
     @override
-    def finish_request(self, request: Any, client_address: Any) -> None:
+    def finish_request(self, request: Any, client_address: tuple[str, int]) -> None:
         """Do the TLS handshake in the connection's thread, so that a silent client does not block others."""
         request.settimeout(_QuietHandler.timeout)
         if self.tls is None:
@@ -95,7 +95,7 @@ class _Server(ThreadingHTTPServer, WSGIServer):
             super().finish_request(secure, client_address)
 
     @override
-    def handle_error(self, request: Any, client_address: Any) -> None:
+    def handle_error(self, request: object, client_address: object) -> None:
         """Ignore clients that disconnect or have no certificate."""
 
 
@@ -105,7 +105,7 @@ class _QuietHandler(WSGIRequestHandler):
     timeout = 10
 
     @override
-    def log_message(self, format: str, *args: Any) -> None:
+    def log_message(self, format: str, *args: object) -> None:
         pass
 
     @override
@@ -122,15 +122,14 @@ class _QuietHandler(WSGIRequestHandler):
 _ADMITTED = "steersman.admitted"
 
 
-def _for_callers(application: Any) -> Any:
+def _for_callers(application: WSGIApplication) -> WSGIApplication:
     """Return a WSGI application that serves authorized callers only."""
 
     def serve(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         if not environ[_ADMITTED]:
             start_response("403 Forbidden", [("Content-Type", "text/plain; charset=utf-8")])
             return [b"this certificate may not read metrics; the groups system:monitoring and system:masters may\n"]
-        answer: Iterable[bytes] = application(environ, start_response)
-        return answer
+        return application(environ, start_response)
 
     return serve
 

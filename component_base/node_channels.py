@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from steersman._base.transport import Channel, ChannelOptions, open_channel
 from steersman.server.tls import TLSFiles, client_context
 
 if TYPE_CHECKING:
     import grpc
+    from steersman.core.v1 import Node
 
 NodeChannel = Callable[[str, str], "Channel | grpc.aio.Channel"]
 """Opens a channel to a node agent, from the node's name and the agent's address."""
@@ -18,7 +19,7 @@ NodeChannel = Callable[[str, str], "Channel | grpc.aio.Channel"]
 NODE_TIMEOUT_S = 15
 
 
-def address_of(node: Any) -> str:
+def address_of(node: Node) -> str:
     """Return the address that a node has reported for its agent; empty: none yet."""
     address = next((each.address for each in node.status.addresses if each.type == "InternalIP"), "")
     port = node.status.daemon_endpoints.kubelet_endpoint.port

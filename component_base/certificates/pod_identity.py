@@ -5,7 +5,10 @@ Pods get them by a projected volume with the sources podCertificate and clusterT
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Service
 
 SIGNER = "steersman.io/pod-identity"
 TRUST_BUNDLE = "steersman.io:pod-identity:anchors"
@@ -25,6 +28,6 @@ def spiffe_id(namespace: str, account: str) -> str:
     return f"spiffe://{TRUST_DOMAIN}/ns/{namespace}/sa/{account}"
 
 
-def uses_mtls(service: Any) -> bool:
+def uses_mtls(service: Service) -> bool:
     """Return whether a Service has the annotation. An unknown value counts as "true", the safe side."""
-    return bool(service.metadata.annotations.get(MTLS, "false") != "false")
+    return service.metadata.annotations.get(MTLS, "false") != "false"
