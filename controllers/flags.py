@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from controllers.certificates.controller import CertificateSigner
     from controllers.horizontal_pod_autoscaler.plan import AutoscalerSettings
     from controllers.horizontal_pod_autoscaler.provider_client import MetricsProviderClient
-    from controllers.node.controller import NodeSettings as NodeSettings
+    from controllers.node.controller import NodeSettings
 
 DESCRIPTION = "Runs the control loops of Deployments, ReplicaSets, EndpointSlices, nodes, namespaces and other objects."
 
@@ -218,7 +218,7 @@ def settings(arguments: argparse.Namespace) -> ControllerSettings:
     # Imported here to keep --help fast.
     from component_base.node_channels import node_channels
     from controllers.bootstrap import CONTROLLERS, ControllerSettings
-    from controllers.pod_gc.controller import PodGCSettings as PodGCSettings
+    from controllers.pod_gc.controller import PodGCSettings
 
     return ControllerSettings(
         node=_node_settings(arguments),
@@ -246,7 +246,7 @@ def _disabled(text: str, known: Sequence[str]) -> frozenset[str]:
 
 
 def _node_settings(arguments: argparse.Namespace) -> NodeSettings:
-    from controllers.node.controller import NodeSettings as NodeSettings
+    from controllers.node.controller import NodeSettings
     from controllers.node.ipam import PodNetwork
     from controllers.node.zones import EvictionRates
 
