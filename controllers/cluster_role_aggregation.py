@@ -6,7 +6,7 @@ Informational: the authorizer of the apiserver aggregates the rules itself.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import errors
 from steersman.controller.informer import Key, key_of
@@ -14,12 +14,15 @@ from steersman.controller.manager import Manager
 from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
 from steersman.rules.selectors import SelectorError, of_message
 
+if TYPE_CHECKING:
+    from steersman.rbac.v1.rule_pb2 import PolicyRule
+
 MANAGER = "clusterrole-aggregation-controller"
 
 
-def aggregate_rules(role: Any, others: Iterable[Any]) -> list[Any]:
+def aggregate_rules(role: ClusterRole, others: Iterable[ClusterRole]) -> list[PolicyRule]:
     """Return the distinct rules of all roles that an aggregated role selects, ordered by the roles' names."""
-    found: list[Any] = []
+    found: list[PolicyRule] = []
     selectors = []
     for each in role.aggregation_rule.cluster_role_selectors:
         try:
@@ -44,7 +47,7 @@ class ClusterRoleController:
             self.reconcile
         )
 
-    def _sums(self, _old: Any, _new: Any) -> list[Key]:
+    def _sums(self, _old: ClusterRole | None, _new: ClusterRole | None) -> list[Key]:
         """Return the keys of all aggregated roles: a change of any role may affect them."""
         return [key_of(role) for role in self._roles.shared.list() if role.HasField("aggregation_rule")]
 

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import errors
 from steersman.client import Api
 from steersman.clock import Clock, from_timestamp
 
+if TYPE_CHECKING:
+    from steersman.core.v1.event_pb2 import Event
+
 LOOK_EVERY_S = 60.0
 
 
-def last_seen(event: Any) -> datetime:
+def last_seen(event: Event) -> datetime:
     """Return the time of the last occurrence of an event."""
     candidates = (event.last_timestamp, event.event_time, event.first_timestamp, event.metadata.creation_timestamp)
     return from_timestamp(next((t for t in candidates if t.seconds), event.metadata.creation_timestamp))

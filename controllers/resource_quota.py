@@ -8,9 +8,9 @@ object that the list missed has changed the quota.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 import structlog
+from google.protobuf.message import Message
 from steersman import errors, kinds
 from steersman.controller.controller import Controller, Result
 from steersman.controller.indexes import BY_NAMESPACE, namespace_of
@@ -19,6 +19,8 @@ from steersman.controller.manager import Manager
 from steersman.core.v1.resource_quota_pb2 import ResourceQuota
 from steersman.kinds import Kind
 from steersman.rules import quota as rules_quota
+
+from controllers.objects import ApiObject
 
 log = structlog.get_logger(__name__)
 
@@ -51,18 +53,18 @@ class ResourceQuotaController:
             if kind.namespaced and kind.kind != "ResourceQuota":
                 self.add_kind(kind, manager.informer(kind))
 
-    def add_kind(self, kind: Kind, informer: Informer[Any]) -> None:
+    def add_kind(self, kind: Kind, informer: Informer[ApiObject]) -> None:
         """Count the objects of a kind."""
         informer.on_change(lambda old, new: self._object_changed(kind, old, new))
 
     def remove_kind(self, kind: Kind) -> None:
         """Do nothing: the quotas are counted again when the objects are deleted."""
 
-    def _quota_changed(self, old: Any, new: Any) -> None:
+    def _quota_changed(self, old: ResourceQuota | None, new: ResourceQuota | None) -> None:
         if new is not None and (old is None or old.spec != new.spec or new.status.hard != new.spec.hard):
             self.controller.enqueue(key_of(new))
 
-    def _object_changed(self, kind: Kind, old: Any, new: Any) -> None:
+    def _object_changed(self, kind: Kind, old: ApiObject | None, new: ApiObject | None) -> None:
         """Recount after deletions and decreases only; admission counts increases."""
         if old is None:
             return
@@ -83,7 +85,7 @@ class ResourceQuotaController:
         except errors.NotFound:
             return None
         served = {kind.qualified_plural: kind for kind in kinds.every() if kind.namespaced}
-        objects: list[tuple[str, Any]] = []
+        objects: list[tuple[str, Message]] = []
         for resource in sorted(rules_quota.kinds_of(quota.spec.hard)):
             kind = served.get(resource)
             if kind is not None:

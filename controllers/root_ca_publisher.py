@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 from steersman import errors
 from steersman.controller.controller import Result
@@ -11,6 +10,8 @@ from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.core.v1.config_map_pb2 import ConfigMap
 from steersman.core.v1.namespace_pb2 import Namespace
+
+from controllers.objects import last_known
 
 MANAGER = "root-ca-cert-publisher"
 NAME, FILE = "kube-root-ca.crt", "ca.crt"
@@ -31,8 +32,8 @@ class RootCAPublisher:
         self._authority = authority.read_text()
         manager.reconciler(Namespace, watches={ConfigMap: self._altered}, name="rootca", workers=2)(self.reconcile)
 
-    def _altered(self, old: Any, new: Any) -> list[Key]:
-        changed = new if new is not None else old
+    def _altered(self, old: ConfigMap | None, new: ConfigMap | None) -> list[Key]:
+        changed = last_known(old, new)
         is_wrong = changed.metadata.name == NAME and (new is None or new.data.get(FILE) != self._authority)
         return [Key("", changed.metadata.namespace)] if is_wrong else []
 

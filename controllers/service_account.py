@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import structlog
 from steersman import errors
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.service_account_pb2 import ServiceAccount
+
+from controllers.objects import last_known
 
 log = structlog.get_logger(__name__)
 
@@ -28,8 +28,9 @@ class ServiceAccountController:
             self.reconcile
         )
 
-    def _missed(self, old: Any, new: Any) -> list[Key]:
-        return [Key("", old.metadata.namespace)] if new is None and old.metadata.name == NAME else []
+    def _missed(self, old: ServiceAccount | None, new: ServiceAccount | None) -> list[Key]:
+        metadata = last_known(old, new).metadata
+        return [Key("", metadata.namespace)] if new is None and metadata.name == NAME else []
 
     async def reconcile(self, key: Key) -> None:
         """Create the account, unless the namespace is being deleted."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from hashlib import sha256
-from typing import Any
 
 import csi
 import structlog
@@ -24,6 +23,7 @@ from steersman.storage.v1.storage_class_pb2 import StorageClass
 from controllers.csi.client import CSIClient
 from controllers.csi.driver_node import DriverNode, affinity_terms, is_reachable
 from controllers.csi.parameters import ParameterError, for_driver
+from controllers.objects import last_known
 
 log = structlog.get_logger(__name__)
 
@@ -36,7 +36,7 @@ _RPC = csi.ControllerServiceCapability.RPC
 _BY_NODE = "owner"
 
 
-def _owner_of(capacity: Any) -> list[str]:
+def _owner_of(capacity: CSIStorageCapacity) -> list[str]:
     return [each.name for each in capacity.metadata.owner_references if each.kind == "Node"]
 
 
@@ -83,18 +83,18 @@ class StorageCapacityController:
             name="storage-capacity",
         )(self.reconcile)
 
-    def _nodes_of(self, old: Any, new: Any) -> Iterable[Key]:
+    def _nodes_of(self, old: PersistentVolume | None, new: PersistentVolume | None) -> Iterable[Key]:
         """Return the nodes whose storage a new, deleted or larger volume changes."""
         if old is not None and new is not None and old.spec.capacity == new.spec.capacity:
             return
-        volume = new if new is not None else old
+        volume = last_known(old, new)
         driver, terms = volume.spec.persistent_volume_source.csi.driver, affinity_terms(volume)
         for node in self._drivers.nodes(driver) if driver else ():
             if node.matches(terms):
                 yield Key("", node.name)
 
     @staticmethod
-    def _ready_again(old: Any, new: Any) -> list[Key]:
+    def _ready_again(old: Node | None, new: Node | None) -> list[Key]:
         """Return a node whose drivers can be called from now on. The scheduler waits for the first capacities."""
         is_back = new is not None and is_reachable(new) and not (old is not None and is_reachable(old))
         return [key_of(new)] if is_back else []

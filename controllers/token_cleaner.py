@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
 
 import structlog
 from steersman import errors
@@ -18,7 +17,7 @@ NAMESPACE = "kube-system"
 TYPE = "bootstrap.kubernetes.io/token"
 
 
-def expiry(secret: Any) -> datetime | None:
+def expiry(secret: Secret) -> datetime | None:
     """Return the expiry time of a token; None if it has none, or an invalid one."""
     try:
         moment = datetime.fromisoformat(secret.data.get("expiration", b"").decode())
@@ -27,7 +26,7 @@ def expiry(secret: Any) -> datetime | None:
     return moment if moment.tzinfo is not None else None
 
 
-def _is_token(_old: Any, new: Any) -> bool:
+def _is_token(_old: Secret | None, new: Secret | None) -> bool:
     return new is not None and new.type == TYPE and new.metadata.namespace == NAMESPACE
 
 

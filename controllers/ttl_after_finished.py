@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
 
 from steersman import errors
 from steersman.batch.v1.job_pb2 import Job
@@ -14,7 +13,7 @@ from steersman.controller.manager import Manager
 from steersman.rules.conditions import job_end
 
 
-def elapsed_s(job: Any, now: datetime) -> float | None:
+def elapsed_s(job: Job, now: datetime) -> float | None:
     """Return the seconds since the job finished, at least 0; None if it has not finished or stays."""
     end = job_end(job)
     if (
@@ -41,14 +40,14 @@ class TTLAfterFinishedController:
         self._jobs.on_change(self._forget_deleted)
         manager.reconciler(Job, name="ttl-after-finished", when=lambda _old, new: self._expires(new))(self.reconcile)
 
-    def _expires(self, job: Any) -> bool:
+    def _expires(self, job: Job | None) -> bool:
         return job is not None and elapsed_s(job, self._clock.now()) is not None
 
-    def _forget_deleted(self, old: Any, new: Any) -> None:
-        if new is None:
+    def _forget_deleted(self, old: Job | None, new: Job | None) -> None:
+        if old is not None and new is None:
             self._finished_s.pop(old.metadata.uid, None)
 
-    def _remaining_s(self, job: Any) -> float | None:
+    def _remaining_s(self, job: Job) -> float | None:
         elapsed = elapsed_s(job, self._clock.now())
         if elapsed is None:
             return None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 import csi
 import structlog
@@ -28,11 +27,11 @@ _RPC = csi.ControllerServiceCapability.RPC
 _BY_CLASS = "volume attributes class"
 
 
-def _class_of(claim: Any) -> list[str]:
+def _class_of(claim: PersistentVolumeClaim) -> list[str]:
     return [claim.spec.volume_attributes_class_name] if claim.spec.volume_attributes_class_name else []
 
 
-def _is_requested(old: Any, new: Any) -> bool:
+def _is_requested(old: PersistentVolumeClaim | None, new: PersistentVolumeClaim | None) -> bool:
     """Return whether a change of a claim may ask for other attributes. Our own errors in the status do not."""
     return old is None or new is None or old.spec != new.spec or old.status.phase != new.status.phase
 
@@ -57,7 +56,7 @@ class VolumeAttributesController:
             queue=WorkQueue(retry_base_s=0.1, retry_limit_s=60.0),
         )(self.reconcile)
 
-    def _claims_of(self, _old: Any, new: Any) -> Iterable[Key]:
+    def _claims_of(self, _old: VolumeAttributesClass | None, new: VolumeAttributesClass | None) -> Iterable[Key]:
         return map(key_of, self._claims.shared.by_index(_BY_CLASS, new.metadata.name)) if new is not None else []
 
     async def reconcile(self, key: Key) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import structlog
 from steersman.controller import finalizers
 from steersman.controller.informer import Key
@@ -14,6 +12,8 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import is_terminating
 from steersman.rules.volumes.persistent_volumes import claims_in
 
+from controllers.objects import last_known
+
 log = structlog.get_logger(__name__)
 
 CLAIM, VOLUME = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
@@ -21,14 +21,14 @@ ENDED = ("Succeeded", "Failed")
 BY_CLAIM = "claim"
 
 
-def claims_of(pod: Any) -> set[str]:
+def claims_of(pod: Pod) -> set[str]:
     """Return the names of the claims that a pod uses. Unscheduled and finished pods use none."""
     if not pod.spec.node_name or pod.status.phase in ENDED:
         return set()
     return set(claims_in(pod))
 
 
-def claim_keys(pod: Any) -> list[str]:
+def claim_keys(pod: Pod) -> list[str]:
     """Index pods by the claims that they use."""
     return [f"{pod.metadata.namespace}/{name}" for name in claims_of(pod)]
 
@@ -48,9 +48,9 @@ class StorageProtection:
         manager.reconciler(PersistentVolume, name="pvprotection", workers=2)(self.reconcile_volume)
 
     @staticmethod
-    def _released(old: Any, new: Any) -> list[Key]:
+    def _released(old: Pod | None, new: Pod | None) -> list[Key]:
         before, after = (claims_of(pod) if pod is not None else set() for pod in (old, new))
-        return [Key(old.metadata.namespace, name) for name in sorted(before - after)]
+        return [Key(last_known(old, new).metadata.namespace, name) for name in sorted(before - after)]
 
     async def reconcile_claim(self, key: Key) -> None:
         """Remove the finalizer of a deleted claim that no pod uses."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
-from typing import Any
 
 import structlog
 from cryptography import x509
@@ -14,7 +13,10 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 from steersman import auth_reviews, errors
 from steersman.authorization.v1.subject_access_review_pb2 import SubjectAccessReview
-from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
+from steersman.certificates.v1.certificate_signing_request_pb2 import (
+    CertificateSigningRequest,
+    CertificateSigningRequestSpec,
+)
 from steersman.clock import Clock, from_timestamp, to_timestamp
 from steersman.controller.controller import Result
 from steersman.controller.informer import Key
@@ -56,7 +58,7 @@ class CertificateSigner:
         x509.load_pem_x509_certificate(certificate.read_bytes())
         return cls(certificate, private)
 
-    def sign(self, spec: Any, clock: Clock) -> bytes:
+    def sign(self, spec: CertificateSigningRequestSpec, clock: Clock) -> bytes:
         """Return the requested certificate as PEM."""
         request = x509.load_pem_x509_csr(spec.request)
         authority = x509.load_pem_x509_certificate(self.path.read_bytes())
@@ -109,7 +111,7 @@ class CertificateController:
             await self._sign(request)
         return await self._forget(request, decided)
 
-    async def _forget(self, request: Any, decided: set[str]) -> Result | None:
+    async def _forget(self, request: CertificateSigningRequest, decided: set[str]) -> Result | None:
         age = self._clock.now() - from_timestamp(request.metadata.creation_timestamp)
         kept = KEPT_DECIDED if decided else KEPT_PENDING
         if age < kept:
@@ -120,7 +122,7 @@ class CertificateController:
             return None
         return None
 
-    async def _consider(self, request: Any) -> None:
+    async def _consider(self, request: CertificateSigningRequest) -> None:
         """Approve a node's request if the requester is permitted to make it; others need manual approval."""
         spec = request.spec
         if spec.signer_name not in plan.SIGNED:
@@ -178,7 +180,7 @@ class CertificateController:
                 found.update(address for endpoint in each.endpoints for address in endpoint.addresses)
         return frozenset(found)
 
-    async def _sign(self, request: Any) -> None:
+    async def _sign(self, request: CertificateSigningRequest) -> None:
         spec = request.spec
         if spec.signer_name not in plan.SIGNED:
             return

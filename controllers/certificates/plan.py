@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 from steersman.rules.nodes.reserved_names import is_reserved
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
 
 KUBELET_CLIENT = "kubernetes.io/kube-apiserver-client-kubelet"
 KUBELET_SERVING = "kubernetes.io/kubelet-serving"
@@ -119,7 +122,7 @@ def required_permission(signer: str, asked: RequestedIdentity, requester: str, g
     return "selfnodeserver" if signer == KUBELET_SERVING else ""
 
 
-def find_foreign_address(asked: RequestedIdentity, node: Any | None, taken: frozenset[str]) -> str:
+def find_foreign_address(asked: RequestedIdentity, node: Node | None, taken: frozenset[str]) -> str:
     """Return the reason why a node may not use the addresses in its request; empty if it may.
 
     Args:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from datetime import UTC, tzinfo
 from pathlib import Path
-from typing import Any
 from zoneinfo import ZoneInfo
 
 from steersman import errors
@@ -49,8 +48,8 @@ class CronJobController:
         manager.informer(CronJob).on_change(self._forget_deleted)
         manager.reconciler(CronJob, owns=[Job])(self.reconcile)
 
-    def _forget_deleted(self, old: Any, new: Any) -> None:
-        if new is None:
+    def _forget_deleted(self, old: CronJob | None, new: CronJob | None) -> None:
+        if old is not None and new is None:
             self._notices.pop(old.metadata.uid, None)
 
     async def reconcile(self, key: Key) -> Result | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, tzinfo
-from typing import Any
+from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from steersman.batch.v1.job_pb2 import Job
@@ -15,6 +15,9 @@ from steersman.rules.conditions import job_end
 from steersman.rules.validation.workloads.cron import ScheduleError
 
 from controllers.cron_job.schedule import MISSED_MAX, Due, Schedule
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.cron_job_pb2 import CronJob, CronJobStatus
 
 SCHEDULED_AT = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 # A last start that is further in the future is from a wrong clock, and ignored.
@@ -52,16 +55,16 @@ class CronJobPlan:
         look_again_s: seconds until the next start; None: there is none.
     """
 
-    status: Any
-    stop: Sequence[Any] = ()
-    create: Any | None = None
-    expired: Sequence[Any] = ()
+    status: CronJobStatus
+    stop: Sequence[Job] = ()
+    create: Job | None = None
+    expired: Sequence[Job] = ()
     events: Sequence[tuple[str, str]] = ()
     notice: Notice | None = None
     look_again_s: float | None = None
 
 
-def plan(cron_job: Any, jobs: Sequence[Any], now: datetime, local: tzinfo) -> CronJobPlan:
+def plan(cron_job: CronJob, jobs: Sequence[Job], now: datetime, local: tzinfo) -> CronJobPlan:
     """Return the plan.
 
     Args:
@@ -100,7 +103,7 @@ def plan(cron_job: Any, jobs: Sequence[Any], now: datetime, local: tzinfo) -> Cr
     return replace(planned, stop=stop, create=_job(cron_job, due.latest, zone))
 
 
-def _obstacle(cron_job: Any, running: Sequence[Any], due: Due, start: datetime, now: datetime) -> Notice | None:
+def _obstacle(cron_job: CronJob, running: Sequence[Job], due: Due, start: datetime, now: datetime) -> Notice | None:
     """Return why the latest start is skipped; None if it is not."""
     spec = cron_job.spec
     late_s = (now - start).total_seconds()
@@ -113,7 +116,7 @@ def _obstacle(cron_job: Any, running: Sequence[Any], due: Due, start: datetime, 
     return None
 
 
-def _job(cron_job: Any, start: datetime, zone: tzinfo) -> Job:
+def _job(cron_job: CronJob, start: datetime, zone: tzinfo) -> Job:
     """Return the job of a start. Its name depends only on the time, so no start happens twice."""
     template = cron_job.spec.job_template
     job = Job(spec=template.spec)
@@ -124,7 +127,7 @@ def _job(cron_job: Any, start: datetime, zone: tzinfo) -> Job:
     return job
 
 
-def _start_of(job: Any) -> datetime | None:
+def _start_of(job: Job) -> datetime | None:
     """Return the start that a job was created for; None for jobs that users created."""
     try:
         start = datetime.fromisoformat(job.metadata.annotations.get(SCHEDULED_AT, ""))
@@ -133,7 +136,7 @@ def _start_of(job: Any) -> datetime | None:
     return start if start.tzinfo is not None else None
 
 
-def _last_start(cron_job: Any, jobs: Sequence[Any], now: datetime) -> datetime | None:
+def _last_start(cron_job: CronJob, jobs: Sequence[Job], now: datetime) -> datetime | None:
     """Return the last start. Jobs tell it too, if the controller was killed before it wrote the status."""
     starts = [start for job in jobs if (start := _start_of(job)) is not None]
     if cron_job.status.HasField("last_schedule_time"):
@@ -142,8 +145,8 @@ def _last_start(cron_job: Any, jobs: Sequence[Any], now: datetime) -> datetime |
 
 
 def _status(
-    cron_job: Any, jobs: Sequence[Any], running: Sequence[Any], last: datetime | None
-) -> tuple[Any, list[tuple[str, str]]]:
+    cron_job: CronJob, jobs: Sequence[Job], running: Sequence[Job], last: datetime | None
+) -> tuple[CronJobStatus, list[tuple[str, str]]]:
     """Return the status, and events about jobs that have ended."""
     status = type(cron_job.status)()
     for job in sorted(running, key=lambda job: (job.metadata.creation_timestamp.seconds, job.metadata.name)):
@@ -174,9 +177,9 @@ def _status(
     return status, events
 
 
-def _expired(cron_job: Any, jobs: Sequence[Any]) -> list[Any]:
+def _expired(cron_job: CronJob, jobs: Sequence[Job]) -> list[Job]:
     """Return the oldest finished jobs above the limits for successful and for failed ones."""
-    expired: list[Any] = []
+    expired: list[Job] = []
     for type_, limit in (
         ("Complete", cron_job.spec.successful_jobs_history_limit),
         ("Failed", cron_job.spec.failed_jobs_history_limit),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import csi
 import grpc
@@ -22,6 +22,9 @@ from steersman.storage.v1.csi_node_pb2 import CSINode
 from component_base.node_channels import NodeChannel
 from controllers.csi.driver_node import DriverNode, driver_node, is_reachable, pick
 
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+
 M = TypeVar("M", bound=Message)
 
 # Drivers of remote storage may take minutes; a repeated call continues.
@@ -34,11 +37,11 @@ DRIVER_KEY = "csi-driver"
 _BY_DRIVER, _WITH_SIDECARS = "driver", "driver with sidecars"
 
 
-def _drivers_of(csi_node: Any) -> list[str]:
+def _drivers_of(csi_node: CSINode) -> list[str]:
     return [entry.name for entry in csi_node.spec.drivers]
 
 
-def capability_of(volume: Any, driver_capabilities: frozenset[int]) -> csi.VolumeCapability:
+def capability_of(volume: PersistentVolume, driver_capabilities: frozenset[int]) -> csi.VolumeCapability:
     """Return how a PersistentVolume is used."""
     return volume_capability(
         volume.spec.access_modes[0],
@@ -71,11 +74,11 @@ class CSIClient:
     def when_available(self, keys_of: Callable[[str], Iterable[Key]]) -> dict[type[Message], Concerned]:
         """Return watches for a reconciler, which enqueue the keys of a driver when it can be called on another node."""
 
-        def registered(_old: Any, new: Any) -> Iterable[Key]:
+        def registered(_old: CSINode | None, new: CSINode | None) -> Iterable[Key]:
             for entry in new.spec.drivers if new is not None else ():
                 yield from keys_of(entry.name)
 
-        def ready(old: Any, new: Any) -> Iterable[Key]:
+        def ready(old: Node | None, new: Node | None) -> Iterable[Key]:
             if new is None or not is_reachable(new) or (old is not None and is_reachable(old)):
                 return []
             return registered(None, self._csi_nodes.shared.get(key_of(new)))

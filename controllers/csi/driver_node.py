@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import is_ready
 from steersman.rules.pods.node_affinity import NAME_FIELD, NodeTerm, node_term
 
 from component_base.node_channels import address_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.storage.v1.csi_node_pb2 import CSINode
 
 
 @dataclass(frozen=True)
@@ -41,12 +46,12 @@ class DriverNode:
         return terms is None or any(term.matches(self.labels, {NAME_FIELD: self.name}) for term in terms)
 
 
-def is_reachable(node: Any) -> bool:
+def is_reachable(node: Node) -> bool:
     """Return whether the agent of a node can be called."""
     return is_ready(node) and bool(address_of(node))
 
 
-def driver_node(node: Any, csi_node: Any, driver: str) -> DriverNode | None:
+def driver_node(node: Node, csi_node: CSINode, driver: str) -> DriverNode | None:
     """Return a driver's node; None if the driver is not registered there."""
     entry = next((each for each in csi_node.spec.drivers if each.name == driver), None)
     labels = dict(node.metadata.labels)
@@ -66,7 +71,7 @@ def driver_node(node: Any, csi_node: Any, driver: str) -> DriverNode | None:
     )
 
 
-def affinity_terms(volume: Any) -> tuple[NodeTerm, ...] | None:
+def affinity_terms(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
     """Return the terms of a PersistentVolume's node affinity, of which a node must match one; None: any node does."""
     if not volume.spec.node_affinity.HasField("required"):
         return None

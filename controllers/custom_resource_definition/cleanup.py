@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import structlog
 from steersman import errors
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
@@ -48,7 +46,7 @@ class CustomResourceCleanup:
         await self._finalize(key.name)
         return None
 
-    async def _delete_objects(self, definition: Any) -> int:
+    async def _delete_objects(self, definition: CustomResourceDefinition) -> int:
         """Delete all objects and return the number of those that remain."""
         kind = readable_kind(definition)
         if kind is None:
@@ -63,7 +61,7 @@ class CustomResourceCleanup:
     async def _report(self, name: str, reason: str, text: str) -> None:
         """Write into the status what the definition waits for."""
 
-        def change(definition: Any) -> None:
+        def change(definition: CustomResourceDefinition) -> None:
             now = to_timestamp(self._clock.now(), whole_seconds=True)
             set_condition(definition.status, "Terminating", "True", reason, text, now)
 
@@ -73,7 +71,7 @@ class CustomResourceCleanup:
             return
 
     async def _finalize(self, name: str) -> None:
-        def change(definition: Any) -> None:
+        def change(definition: CustomResourceDefinition) -> None:
             definition.metadata.finalizers.remove(FINALIZER)
 
         try:

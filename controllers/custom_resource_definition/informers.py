@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from typing import Any, Protocol, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.controller.informer import Informer
@@ -13,12 +13,14 @@ from steersman.custom_resources import discovery
 from steersman.custom_resources.kind import CustomKind, readable_kind
 from steersman.kinds import Kind
 
+from controllers.objects import ApiObject
+
 
 @runtime_checkable
 class KindFollower(Protocol):
     """A controller that acts on objects of every kind."""
 
-    def add_kind(self, kind: Kind, informer: Informer[Any]) -> None:
+    def add_kind(self, kind: Kind, informer: Informer[ApiObject]) -> None:
         """Follow a kind. The informer has not run yet."""
 
     def remove_kind(self, kind: Kind) -> None:
@@ -36,7 +38,7 @@ class CustomInformers:
         manager.informer(CustomResourceDefinition).on_change(self._changed)
         manager.always(self.run)
 
-    def _changed(self, old: Any, new: Any) -> None:
+    def _changed(self, old: CustomResourceDefinition | None, new: CustomResourceDefinition | None) -> None:
         before, after = _followed(old), _followed(new)
         discovery.update(old, new)
         for service, kind in before.items():
@@ -47,7 +49,7 @@ class CustomInformers:
                     follower.remove_kind(kind)
         for service, kind in after.items():
             if service not in self._running:
-                informer: Informer[Any] = Informer(self._api.resource(kind), clock=self._clock)
+                informer: Informer[ApiObject] = Informer(self._api.resource(kind), clock=self._clock)
                 for follower in self._followers:
                     follower.add_kind(kind, informer)
                 self._running[service] = asyncio.create_task(informer.run(), name=f"informer of {kind.plural}")
@@ -71,7 +73,7 @@ class CustomInformers:
             await asyncio.gather(*running, return_exceptions=True)
 
 
-def _followed(definition: Any) -> dict[str, CustomKind]:
+def _followed(definition: CustomResourceDefinition | None) -> dict[str, CustomKind]:
     """Return the version whose objects are followed, by its service. All versions have the same objects."""
     kind = readable_kind(definition) if definition is not None else None
     return {kind.service: kind} if kind is not None else {}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from steersman.apps.v1.daemon_set_pb2 import DaemonSet
 from steersman.core.v1.node_pb2 import Node, Taint
@@ -79,7 +78,7 @@ def pod_for(daemon_set: DaemonSet, node: str, labels: dict[str, str]) -> Pod:
     return pod
 
 
-def node_of(pod: Any) -> str:
+def node_of(pod: Pod) -> str:
     """Return the node that a daemon pod runs on or waits for; empty if it has none."""
     if pod.spec.node_name:
         return str(pod.spec.node_name)

@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.apps.v1.daemon_set_pb2 import DaemonSet, DaemonSetStatus
 from steersman.rules.conditions import FINISHED, is_available, is_ready, seconds_until_available
@@ -22,6 +22,9 @@ from steersman.rules.workloads.int_or_string import scaled_value
 
 from controllers.daemon_set.placement import Placement, node_of
 from controllers.ownership.revisions import REVISION_LABEL
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 # Maximum number of pods created or deleted in one round.
 BURST = 250
@@ -39,8 +42,8 @@ class DaemonSetPlan:
     """
 
     create: list[str] = field(default_factory=list)
-    delete: list[Any] = field(default_factory=list)
-    replace: list[Any] = field(default_factory=list)
+    delete: list[Pod] = field(default_factory=list)
+    replace: list[Pod] = field(default_factory=list)
     look_again_s: float | None = None
 
 
@@ -58,9 +61,9 @@ class _NodePods:
 
     name: str
     place: Placement
-    present: list[Any]
-    old: Any | None = None
-    new: Any | None = None
+    present: list[Pod]
+    old: Pod | None = None
+    new: Pod | None = None
 
 
 class _Planner:
@@ -70,7 +73,7 @@ class _Planner:
         self._now = now
         self.plan = DaemonSetPlan()
 
-    def is_available(self, pod: Any) -> bool:
+    def is_available(self, pod: Pod) -> bool:
         return is_available(pod, self._daemon_set.spec.min_ready_seconds, self._now)
 
     def sort(self, node: _NodePods) -> None:
@@ -132,19 +135,19 @@ class _Planner:
         self.plan.create += candidates[: max(0, max_surge - surging)]
 
 
-def is_updated(pod: Any, revision: str) -> bool:
+def is_updated(pod: Pod, revision: str) -> bool:
     """Return whether a pod has the revision with this label value."""
-    return bool(pod.metadata.labels.get(REVISION_LABEL) == revision)
+    return pod.metadata.labels.get(REVISION_LABEL) == revision
 
 
-def _age(pod: Any) -> tuple[int, int, str]:
+def _age(pod: Pod) -> tuple[int, int, str]:
     created = pod.metadata.creation_timestamp
     return created.seconds, created.nanos, pod.metadata.name
 
 
-def _group(places: Mapping[str, Placement], pods: Iterable[Any]) -> tuple[list[_NodePods], list[Any]]:
+def _group(places: Mapping[str, Placement], pods: Iterable[Pod]) -> tuple[list[_NodePods], list[Pod]]:
     """Return the pods by node, and those that wait for a deleted node."""
-    by_node: dict[str, list[Any]] = defaultdict(list)
+    by_node: dict[str, list[Pod]] = defaultdict(list)
     for pod in pods:
         by_node[node_of(pod)].append(pod)
     # Adopted pods that the scheduler may still place.
@@ -155,7 +158,7 @@ def _group(places: Mapping[str, Placement], pods: Iterable[Any]) -> tuple[list[_
 
 
 def plan(
-    daemon_set: DaemonSet, places: Mapping[str, Placement], pods: Sequence[Any], revision: str, now: datetime
+    daemon_set: DaemonSet, places: Mapping[str, Placement], pods: Sequence[Pod], revision: str, now: datetime
 ) -> DaemonSetPlan:
     """Return the plan.
 
@@ -194,7 +197,7 @@ def plan(
 
 
 def status(
-    daemon_set: DaemonSet, places: Mapping[str, Placement], pods: Sequence[Any], revision: str, now: datetime
+    daemon_set: DaemonSet, places: Mapping[str, Placement], pods: Sequence[Pod], revision: str, now: datetime
 ) -> DaemonSetStatus:
     """Return the observed status; see `plan` for the arguments."""
     result = DaemonSetStatus(observed_generation=daemon_set.metadata.generation)

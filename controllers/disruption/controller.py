@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import structlog
+from google.protobuf.message import Message
 from steersman import errors, kinds
 from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
@@ -24,12 +25,16 @@ from steersman.rules.conditions import condition
 from steersman.rules.owners import controller_of
 
 from controllers.disruption import plan as planning
+from controllers.objects import last_known
+
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import Scalable
 
 log = structlog.get_logger(__name__)
 
 MANAGER = "disruption-controller"
 # Kinds whose replicas are read from informers. The scale of any other kind is requested from the apiserver.
-WORKLOADS: tuple[type[Any], ...] = (Deployment, ReplicaSet, StatefulSet, ReplicationController)
+WORKLOADS: tuple[type[Scalable], ...] = (Deployment, ReplicaSet, StatefulSet, ReplicationController)
 # Retry interval for a missing controller, whose creation changes no pod.
 RETRY_S = 30.0
 
@@ -50,7 +55,10 @@ class DisruptionController:
         self._workloads = {kinds.of(kind): manager.informer(kind) for kind in WORKLOADS}
         self._budgets.add_index(BY_NAMESPACE, namespace_of)
         self._pods.add_index(BY_NAMESPACE, namespace_of)
-        watches: dict[type[Any], Concerned] = {Pod: self._budgets_of, **dict.fromkeys(WORKLOADS, self._scaled_budgets)}
+        watches: dict[type[Message], Concerned] = {
+            Pod: self._budgets_of,
+            **dict.fromkeys(WORKLOADS, self._scaled_budgets),
+        }
         manager.reconciler(PodDisruptionBudget, watches=watches, workers=2)(self.reconcile)
         manager.reconciler(Pod, name="stale-pod-disruption", when=self._may_be_stale, workers=1)(self.clear_stale)
 
@@ -66,11 +74,11 @@ class DisruptionController:
             key_of(budget) for budget in budgets if any(planning.covers(budget, pod.metadata.labels) for pod in pods)
         ]
 
-    def _scaled_budgets(self, old: Any, new: Any) -> list[Key]:
+    def _scaled_budgets(self, old: Scalable | None, new: Scalable | None) -> list[Key]:
         """Return the budgets of a workload whose replicas have changed."""
         if old is not None and new is not None and old.spec.replicas == new.spec.replicas:
             return []
-        workload = new if new is not None else old
+        workload = last_known(old, new)
         labels = workload.spec.template.metadata.labels
         budgets = self._budgets.shared.by_index(BY_NAMESPACE, workload.metadata.namespace)
         return [key_of(budget) for budget in budgets if planning.covers(budget, labels)]
@@ -151,13 +159,13 @@ class DisruptionController:
             raise UnknownScaleError(f"{what} does not exist")
         return owner.uid, scale.spec.replicas
 
-    def _workload(self, owner: OwnerReference, namespace: str) -> Any | None:
+    def _workload(self, owner: OwnerReference, namespace: str) -> Scalable | None:
         """Return an owner from the informers; None if they do not have it."""
         try:
             informer = self._workloads.get(kinds.by_api(owner.api_version, owner.kind))
         except kinds.UnknownKindError:
             return None
-        found: Any = informer.shared.get(Key(namespace, owner.name)) if informer is not None else None
+        found = informer.shared.get(Key(namespace, owner.name)) if informer is not None else None
         return found if found is not None and found.metadata.uid == owner.uid else None
 
     async def clear_stale(self, key: Key) -> Result | None:

@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp, to_timestamp
 from steersman.policy.v1.pod_disruption_budget_pb2 import PodDisruptionBudget, PodDisruptionBudgetStatus
 from steersman.rules import selectors
 from steersman.rules.conditions import FINISHED, condition, is_ready, set_condition
 from steersman.rules.workloads.int_or_string import scaled_value
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 DISRUPTION_ALLOWED, DISRUPTION_TARGET = "DisruptionAllowed", "DisruptionTarget"
 SUFFICIENT, INSUFFICIENT, SYNC_FAILED = "SufficientPods", "InsufficientPods", "SyncFailed"
@@ -50,7 +53,7 @@ def needs_scale(budget: PodDisruptionBudget) -> bool:
     return budget.spec.HasField("max_unavailable") or budget.spec.min_available.type != 0
 
 
-def disrupted(budget: PodDisruptionBudget, pods: Sequence[Any], now: datetime) -> DisruptedPods:
+def disrupted(budget: PodDisruptionBudget, pods: Sequence[Pod], now: datetime) -> DisruptedPods:
     """Split the pods whose eviction was granted into expected and overdue ones; drop deleted pods."""
     expected: dict[str, datetime] = {}
     overdue: list[str] = []
@@ -68,7 +71,7 @@ def disrupted(budget: PodDisruptionBudget, pods: Sequence[Any], now: datetime) -
 
 
 def status(
-    budget: PodDisruptionBudget, pods: Sequence[Any], scale: int, granted: DisruptedPods, now: datetime
+    budget: PodDisruptionBudget, pods: Sequence[Pod], scale: int, granted: DisruptedPods, now: datetime
 ) -> PodDisruptionBudgetStatus:
     """Return the observed status.
 
@@ -124,7 +127,7 @@ def _set_condition(
     set_condition(result, DISRUPTION_ALLOWED, value, reason, message, now, generation=budget.metadata.generation)
 
 
-def stale_at(pod: Any) -> datetime | None:
+def stale_at(pod: Pod) -> datetime | None:
     """Return when the DisruptionTarget condition of a running pod expires; None if it has none."""
     target = condition(pod, DISRUPTION_TARGET)
     if target is None or target.status != "True" or target.reason == BY_KUBELET:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
 
+from google.protobuf.message import Message
 from steersman.controller.controller import Result
 from steersman.controller.indexes import (
     BY_LABEL,
@@ -17,7 +17,7 @@ from steersman.controller.indexes import (
     with_labels,
 )
 from steersman.controller.informer import Key, key_of
-from steersman.controller.manager import Manager
+from steersman.controller.manager import Concerned, Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.service_pb2 import Service
@@ -27,6 +27,7 @@ from controllers.endpoint_slice import plan as planning
 from controllers.endpoint_slice.endpoint import state_of
 from controllers.endpoint_slice.hints import Topology, topology_of, uses_cpu
 from controllers.endpoint_slice.slice_writer import SliceWriter
+from controllers.objects import last_known
 
 MANAGER = "endpointslice-controller"
 
@@ -45,7 +46,11 @@ class EndpointSliceController:
         self._services.add_index(BY_SELECTOR, selector_of)
         self._pods.add_index(BY_LABEL, label_of)
         self._pods.add_index(BY_NODE, node_of)
-        watches: Any = {Pod: self._selecting, EndpointSlice: self._slices.services_of, Node: self._on_node}
+        watches: dict[type[Message], Concerned] = {
+            Pod: self._selecting,
+            EndpointSlice: self._slices.services_of,
+            Node: self._on_node,
+        }
         manager.reconciler(Service, watches=watches, name="endpointslice")(self.reconcile)
 
     def _selecting(self, old: Pod | None, new: Pod | None) -> Iterable[Key]:
@@ -65,7 +70,7 @@ class EndpointSliceController:
         self._topology = None
         found = {key_of(service) for service in self._services.shared.list() if uses_cpu(service)}
         if before.zones != after.zones:
-            name = (new if new is not None else old).metadata.name  # type: ignore[union-attr]
+            name = last_known(old, new).metadata.name
             found |= {key for pod in self._pods.shared.by_index(BY_NODE, name) for key in self._services_of(pod)}
         return found
 

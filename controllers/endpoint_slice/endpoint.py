@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1.references_pb2 import ObjectReference
 from steersman.core.v1.service_pb2 import Service
@@ -12,8 +12,11 @@ from steersman.rules.services.ip_families import family_of
 
 from controllers.endpoint_slice.distribution import Ports
 
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
-def ports_of(service: Service, pod: Any) -> Ports:
+
+def ports_of(service: Service, pod: Pod) -> Ports:
     """Return the Service's ports resolved for a pod, without named ports that the pod does not have."""
     found: list[tuple[str, str, int, str]] = []
     for port in service.spec.ports:
@@ -24,7 +27,7 @@ def ports_of(service: Service, pod: Any) -> Ports:
     return tuple(found)
 
 
-def _port_number(pod: Any, name: str, protocol: str) -> int:
+def _port_number(pod: Pod, name: str, protocol: str) -> int:
     """Return the number of a named port; 0 if no container has one."""
     sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
     for container in (*pod.spec.containers, *sidecars):
@@ -34,13 +37,13 @@ def _port_number(pod: Any, name: str, protocol: str) -> int:
     return 0
 
 
-def address_of(pod: Any, family: str) -> str:
+def address_of(pod: Pod, family: str) -> str:
     """Return the address of a pod in an IP family; empty if it has none."""
     addresses = [each.ip for each in pod.status.pod_ips] or [pod.status.pod_ip]
     return next((address for address in addresses if address and family_of(address) == family), "")
 
 
-def endpoint_of(service: Service, pod: Any, address: str, zone: str) -> Endpoint:
+def endpoint_of(service: Service, pod: Pod, address: str, zone: str) -> Endpoint:
     """Return the endpoint of a pod at one of its addresses, on a node in a zone; empty: the node has none."""
     terminating = pod.metadata.HasField("deletion_timestamp")
     serving = is_ready(pod)
@@ -60,7 +63,7 @@ def endpoint_of(service: Service, pod: Any, address: str, zone: str) -> Endpoint
     return endpoint
 
 
-def state_of(pod: Any) -> tuple[Any, ...]:
+def state_of(pod: Pod) -> tuple[object, ...]:
     """Return everything about a pod that its endpoints depend on."""
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     return (

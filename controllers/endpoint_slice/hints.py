@@ -13,12 +13,15 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointHints, ForNode, ForZone
 from steersman.rules.conditions import is_ready
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
 
 ZONE_LABEL = "topology.kubernetes.io/zone"
 TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"
@@ -42,7 +45,7 @@ class Topology:
     cpu: Mapping[str, Fraction]
 
 
-def topology_of(nodes: Sequence[Any]) -> Topology:
+def topology_of(nodes: Sequence[Node]) -> Topology:
     """Return the topology of some nodes."""
     zones = {node.metadata.name: node.metadata.labels.get(ZONE_LABEL, "") for node in nodes}
     cpu: dict[str, Fraction] = {}

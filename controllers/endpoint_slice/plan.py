@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
@@ -24,6 +24,9 @@ from controllers.endpoint_slice.distribution import (
 )
 from controllers.endpoint_slice.endpoint import address_of, endpoint_of, ports_of
 from controllers.endpoint_slice.hints import Topology, set_hints
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 MANAGED_BY = "endpointslice-controller.k8s.io"
 HEADLESS_LABEL = "service.kubernetes.io/headless"
@@ -45,7 +48,7 @@ class EndpointSlicePlan:
 
 
 def plan(
-    service: Service | None, pods: Sequence[Any], slices: Sequence[EndpointSlice], topology: Topology
+    service: Service | None, pods: Sequence[Pod], slices: Sequence[EndpointSlice], topology: Topology
 ) -> EndpointSlicePlan:
     """Return the plan.
 
@@ -77,7 +80,7 @@ def plan(
 
 
 def _plan_family(
-    service: Service, family: str, pods: Sequence[Any], slices: Sequence[EndpointSlice], topology: Topology
+    service: Service, family: str, pods: Sequence[Pod], slices: Sequence[EndpointSlice], topology: Topology
 ) -> EndpointSlicePlan:
     """Return the plan for the slices of one IP family."""
     desired: dict[Ports, dict[str, Endpoint]] = {}
@@ -104,7 +107,7 @@ def _plan_family(
     return EndpointSlicePlan(actions, missing_hints)
 
 
-def _has_endpoint(service: Service, pod: Any, topology: Topology) -> bool:
+def _has_endpoint(service: Service, pod: Pod, topology: Topology) -> bool:
     """Return whether a pod with an address is an endpoint: it has not finished, and its node exists."""
     if pod.status.phase in FINISHED:
         return False

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
-from steersman.core.v1.endpoints_pb2 import Endpoints
+from steersman.core.v1.endpoints_pb2 import EndpointAddress, Endpoints
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
 from steersman.rules.owners import owned_by
@@ -66,7 +65,7 @@ def _address_of(endpoint: Endpoint) -> str:
     return str(endpoint.addresses[0]) if endpoint.addresses else ""
 
 
-def _endpoint(address: Any, *, ready: bool) -> Endpoint:
+def _endpoint(address: EndpointAddress, *, ready: bool) -> Endpoint:
     made = Endpoint(addresses=[address.ip], hostname=address.hostname or None, node_name=address.node_name or None)
     made.conditions.ready = ready
     if address.HasField("target_ref"):

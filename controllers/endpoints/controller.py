@@ -13,6 +13,7 @@ from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from controllers.endpoint_slice.distribution import MANAGED_BY_LABEL, SERVICE_LABEL
 from controllers.endpoint_slice_mirroring import plan as mirroring
 from controllers.endpoints import plan as planning
+from controllers.objects import last_known
 
 MANAGER = "endpoint-controller"
 BY_SERVICE = "service of slices that mirror nothing"
@@ -38,7 +39,7 @@ class EndpointsController:
         self._slices.on_change(self._slice_changed)
 
     def _changed(self, old: Service | Endpoints | None, new: Service | Endpoints | None) -> None:
-        changed = new if new is not None else old
+        changed = last_known(old, new)
         self.controller.queue.add_after(key_of(changed), BATCH_S)
 
     def _slice_changed(self, old: EndpointSlice | None, new: EndpointSlice | None) -> None:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from steersman.core.v1.endpoints_pb2 import EndpointAddress, Endpoints, EndpointSubset
 from steersman.core.v1.service_pb2 import Service
-from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
 from steersman.rules.services.endpoints import takes_requests
 
 MANAGED_BY_LABEL, MANAGED_BY = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
@@ -73,7 +72,7 @@ def _fit(subset: EndpointSubset, room: int) -> int:
     return count
 
 
-def _addresses(endpoint: Any) -> list[EndpointAddress]:
+def _addresses(endpoint: Endpoint) -> list[EndpointAddress]:
     found = []
     for ip in endpoint.addresses:
         address = EndpointAddress(ip=ip, hostname=endpoint.hostname)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from copy import deepcopy
+from typing import TYPE_CHECKING, NamedTuple
 
 import structlog
 from steersman import errors, kinds
@@ -16,6 +17,10 @@ from steersman.kinds import Kind
 
 from controllers.garbage_collector import plan as planning
 from controllers.garbage_collector.plan import FOREGROUND, ORPHAN, Disposition, OwnerState
+from controllers.objects import ApiObject, last_known
+
+if TYPE_CHECKING:
+    from steersman.meta.v1.object_meta_pb2 import OwnerReference
 
 log = structlog.get_logger(__name__)
 
@@ -37,7 +42,7 @@ class GarbageCollector:
     def __init__(self, manager: Manager, collected: Iterable[Kind]) -> None:
         self._api = manager.api
         self._recorder = manager.recorder
-        self._informers: dict[str, Informer[Any]] = {}
+        self._informers: dict[str, Informer[ApiObject]] = {}
         self._kinds: dict[str, Kind] = {}
         self._services: dict[str, str] = {}
         self.controller: Controller[ObjectRef] = Controller(
@@ -47,7 +52,7 @@ class GarbageCollector:
         for kind in collected:
             self.add_kind(kind, manager.informer(kind))
 
-    def add_kind(self, kind: Kind, informer: Informer[Any]) -> None:
+    def add_kind(self, kind: Kind, informer: Informer[ApiObject]) -> None:
         """Collect the objects of a kind."""
         self._informers[kind.service], self._kinds[kind.service] = informer, kind
         self._services[kind.qualified_plural] = kind.service
@@ -59,8 +64,8 @@ class GarbageCollector:
         """Forget a kind, which is no longer served."""
         del self._informers[kind.service], self._kinds[kind.service], self._services[kind.qualified_plural]
 
-    def _changed(self, kind: Kind, old: Any | None, new: Any | None) -> None:
-        obj: Any = new if new is not None else old
+    def _changed(self, kind: Kind, old: ApiObject | None, new: ApiObject | None) -> None:
+        obj = last_known(old, new)
         if new is not None and (
             new.metadata.owner_references or planning.waits_for_dependents(new) or planning.leaves_orphans(new)
         ):
@@ -80,13 +85,13 @@ class GarbageCollector:
                     self.controller.enqueue(owner)
 
     @staticmethod
-    def _is_namespaced(reference: Any) -> bool:
+    def _is_namespaced(reference: OwnerReference) -> bool:
         try:
             return kinds.by_api(reference.api_version, reference.kind).namespaced
         except kinds.UnknownKindError:
             return False
 
-    def _report(self, obj: Any, reference: Any, reason: str) -> None:
+    def _report(self, obj: ApiObject, reference: OwnerReference, reason: str) -> None:
         """Record an event about an owner reference that cannot be resolved."""
         text = f"Invalid ownerReference to {reference.kind} {reference.name} (uid {reference.uid}): {reason}"
         self._recorder.event(obj, "Warning", "OwnerRefInvalidNamespace", text)
@@ -98,7 +103,7 @@ class GarbageCollector:
             for obj in informer.shared.by_index(BY_OWNER, uid)
         ]
 
-    def _owner_item(self, reference: Any, namespace: str) -> ObjectRef | None:
+    def _owner_item(self, reference: OwnerReference, namespace: str) -> ObjectRef | None:
         try:
             kind = kinds.by_api(reference.api_version, reference.kind)
         except kinds.UnknownKindError:
@@ -141,7 +146,7 @@ class GarbageCollector:
                 await self._drop_references(item, obj, lost)
         return None
 
-    async def _state(self, reference: Any, namespace: str) -> OwnerState:
+    async def _state(self, reference: OwnerReference, namespace: str) -> OwnerState:
         """Return the state of an owner. The apiserver confirms that it is absent, since the cache may lag."""
         item = self._owner_item(reference, namespace)
         if item is None:
@@ -150,7 +155,7 @@ class GarbageCollector:
         owner = self._informers[item.service].get(item.key)
         if owner is None or owner.metadata.uid != reference.uid:
             try:
-                client: ResourceClient[Any] = self._api.resource(self._kinds[item.service])
+                client: ResourceClient[ApiObject] = self._api.resource(self._kinds[item.service])
                 owner = await client.get(item.key.name, namespace=item.key.namespace)
             except errors.NotFound:
                 return OwnerState.ABSENT
@@ -158,13 +163,13 @@ class GarbageCollector:
             return OwnerState.ABSENT
         return OwnerState.WAITING if planning.waits_for_dependents(owner) else OwnerState.PRESENT
 
-    def _namespace_of(self, reference: Any) -> str:
+    def _namespace_of(self, reference: OwnerReference) -> str:
         """Return the namespace in which an owner exists; empty if it exists in none."""
         item = self._owner_item(reference, "any")
         found = self._informers[item.service].shared.by_index(BY_UID, reference.uid) if item is not None else []
         return str(found[0].metadata.namespace) if found else ""
 
-    async def _finish_foreground(self, item: ObjectRef, obj: Any) -> Result | None:
+    async def _finish_foreground(self, item: ObjectRef, obj: ApiObject) -> Result | None:
         uid = obj.metadata.uid
         held = False
         waiting = self._waiting_for(item, obj)
@@ -179,7 +184,7 @@ class GarbageCollector:
             await self._drop_finalizer(item, obj, FOREGROUND)
         return None
 
-    def _waiting_for(self, item: ObjectRef, obj: Any) -> set[str]:
+    def _waiting_for(self, item: ObjectRef, obj: ApiObject) -> set[str]:
         """Return the uids of the owners whose deletion waits for an object, directly or through other owners."""
         found: set[str] = set()
         pending = [obj]
@@ -194,15 +199,14 @@ class GarbageCollector:
                     pending.append(owner)
         return found
 
-    async def _orphan_dependents(self, owner: Any) -> None:
+    async def _orphan_dependents(self, owner: ApiObject) -> None:
         for dependent in self._dependents(owner.metadata.uid):
             obj = self._informers[dependent.service].get(dependent.key)
             if obj is not None:
                 await self._drop_references(dependent, obj, {owner.metadata.uid})
 
-    async def _drop_references(self, item: ObjectRef, obj: Any, uids: set[str]) -> None:
-        changed = type(obj)()
-        changed.CopyFrom(obj)
+    async def _drop_references(self, item: ObjectRef, obj: ApiObject, uids: set[str]) -> None:
+        changed = deepcopy(obj)
         kept = planning.without_owners(obj.metadata.owner_references, uids)
         del changed.metadata.owner_references[:]
         changed.metadata.owner_references.extend(kept)
@@ -211,9 +215,8 @@ class GarbageCollector:
         except errors.NotFound:
             return
 
-    async def _drop_finalizer(self, item: ObjectRef, obj: Any, finalizer: str) -> None:
-        changed = type(obj)()
-        changed.CopyFrom(obj)
+    async def _drop_finalizer(self, item: ObjectRef, obj: ApiObject, finalizer: str) -> None:
+        changed = deepcopy(obj)
         del changed.metadata.finalizers[:]
         changed.metadata.finalizers.extend(name for name in obj.metadata.finalizers if name != finalizer)
         try:
@@ -221,7 +224,7 @@ class GarbageCollector:
         except errors.NotFound:
             return
 
-    async def _delete(self, item: ObjectRef, obj: Any, policy: str) -> None:
+    async def _delete(self, item: ObjectRef, obj: ApiObject, policy: str) -> None:
         log.info("deleting garbage", kind=self._kinds[item.service].kind, object=str(item.key), policy=policy)
         try:
             await self._api.resource(self._kinds[item.service]).delete(

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Any
+from typing import TYPE_CHECKING
+
+from controllers.objects import ApiObject
+
+if TYPE_CHECKING:
+    from steersman.meta.v1.object_meta_pb2 import OwnerReference
 
 ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
 
@@ -26,7 +31,7 @@ class Disposition(Enum):
     DROP_REFERENCES = "forget the owners that are gone"
 
 
-def decide(obj: Any, state_of: Callable[[Any], OwnerState]) -> Disposition:
+def decide(obj: ApiObject, state_of: Callable[[OwnerReference], OwnerState]) -> Disposition:
     """Return the action for an object from the states of its owners: a single existing one keeps it."""
     references = list(obj.metadata.owner_references)
     if not references:
@@ -39,21 +44,21 @@ def decide(obj: Any, state_of: Callable[[Any], OwnerState]) -> Disposition:
     return Disposition.DELETE_FOREGROUND if OwnerState.WAITING in states else Disposition.DELETE
 
 
-def waits_for_dependents(obj: Any) -> bool:
+def waits_for_dependents(obj: ApiObject) -> bool:
     """Return whether an object is being deleted after its dependents."""
     return obj.metadata.HasField("deletion_timestamp") and FOREGROUND in obj.metadata.finalizers
 
 
-def leaves_orphans(obj: Any) -> bool:
+def leaves_orphans(obj: ApiObject) -> bool:
     """Return whether an object is being deleted and leaves its dependents behind."""
     return obj.metadata.HasField("deletion_timestamp") and ORPHAN in obj.metadata.finalizers
 
 
-def blocks(dependent: Any, owner_uid: str) -> bool:
+def blocks(dependent: ApiObject, owner_uid: str) -> bool:
     """Return whether a dependent blocks the foreground deletion of its owner."""
     return any(o.uid == owner_uid and o.block_owner_deletion for o in dependent.metadata.owner_references)
 
 
-def without_owners(references: Sequence[Any], uids: set[str]) -> list[Any]:
+def without_owners(references: Sequence[OwnerReference], uids: set[str]) -> list[OwnerReference]:
     """Return the references to owners other than these."""
     return [reference for reference in references if reference.uid not in uids]

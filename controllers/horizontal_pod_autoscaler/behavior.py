@@ -10,9 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.rules.validation.workloads.autoscaling import PERIOD_S_MAX, STABILIZATION_S_MAX
+
+if TYPE_CHECKING:
+    from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import HPAScalingPolicy, HPAScalingRules
 
 
 class ReplicaCount(NamedTuple):
@@ -62,7 +65,7 @@ def stabilize(current: int, wanted: int, history: ScalingHistory, up_s: float, d
     return min(max(current, up), down)
 
 
-def limit(current: int, rules: Any, history: ScalingHistory, now_s: float, *, up: bool) -> Limit:
+def limit(current: int, rules: HPAScalingRules, history: ScalingHistory, now_s: float, *, up: bool) -> Limit:
     """Return the limit of an HPAScalingRules message in one direction, at best the current number."""
     if rules.select_policy == "Disabled":
         return Limit(current, "selectPolicy Disabled")
@@ -73,7 +76,7 @@ def limit(current: int, rules: Any, history: ScalingHistory, now_s: float, *, up
     return found._replace(replicas=max(current, found.replicas) if up else min(current, found.replicas))
 
 
-def _limit_of(policy: Any, current: int, history: ScalingHistory, now_s: float, *, up: bool) -> Limit:
+def _limit_of(policy: HPAScalingPolicy, current: int, history: ScalingHistory, now_s: float, *, up: bool) -> Limit:
     changed = sum(entry.replicas for entry in _since(history.changes, now_s - policy.period_seconds))
     start = current - changed
     # Percentages are rounded up in both directions, so that a small one does not prevent every change.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from steersman import errors, kinds
 from steersman.autoscaling.v1.scale_pb2 import Scale
@@ -142,7 +141,7 @@ class HorizontalPodAutoscalerController:
         return readings
 
 
-def _is_relevant(old: Any, new: Any) -> bool:
+def _is_relevant(old: HorizontalPodAutoscaler | None, new: HorizontalPodAutoscaler | None) -> bool:
     """Return whether a change is one of the spec, so that status updates do not cause calculations."""
     return old is None or new is None or old.metadata.generation != new.metadata.generation
 

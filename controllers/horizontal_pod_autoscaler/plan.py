@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.autoscaling.v1.scale_pb2 import Scale
@@ -26,6 +26,9 @@ from controllers.horizontal_pod_autoscaler.behavior import ScalingHistory, limit
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading
 from controllers.horizontal_pod_autoscaler.pods import Readiness
 from controllers.horizontal_pod_autoscaler.recommendation import Recommendation, Tolerance, recommend
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
 
@@ -61,7 +64,7 @@ class Observed:
 
     autoscaler: HorizontalPodAutoscaler
     scale: Scale
-    pods: Sequence[Any]
+    pods: Sequence[Pod]
     readings: Sequence[Reading]
     history: ScalingHistory
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.clock import from_timestamp
@@ -14,6 +14,10 @@ from steersman.rules.conditions import condition
 from steersman.rules.nodes.failover import is_replaceable
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Sample
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.messages.types import Quantity
 
 
 @dataclass(frozen=True)
@@ -45,7 +49,7 @@ class CountedPods:
 
 
 def group(
-    pods: Iterable[Any], samples: Mapping[str, Sample], readiness: Readiness, now: datetime, *, cpu: bool
+    pods: Iterable[Pod], samples: Mapping[str, Sample], readiness: Readiness, now: datetime, *, cpu: bool
 ) -> CountedPods:
     """Group the pods that are not failed, terminating or replaced; for metrics other than CPU usage all are ready."""
     measured: list[str] = []
@@ -66,7 +70,7 @@ def group(
     return CountedPods(measured, unready, missing)
 
 
-def _is_starting(pod: Any, sample: Sample, readiness: Readiness, now: datetime) -> bool:
+def _is_starting(pod: Pod, sample: Sample, readiness: Readiness, now: datetime) -> bool:
     ready = condition(pod, "Ready")
     if ready is None or not pod.status.HasField("start_time"):
         return True
@@ -76,7 +80,7 @@ def _is_starting(pod: Any, sample: Sample, readiness: Readiness, now: datetime) 
     return bool(ready.status == "False") and started + timedelta(seconds=readiness.initial_delay_s) > changed
 
 
-def request_of(pod: Any, resource: str, container: str = "") -> Fraction:
+def request_of(pod: Pod, resource: str, container: str = "") -> Fraction:
     """Return the request of a pod or of one of its containers. Usage is measured as a percentage of it.
 
     Raises:
@@ -102,5 +106,5 @@ def request_of(pod: Any, resource: str, container: str = "") -> Fraction:
     return total
 
 
-def _amount(value: Any) -> Fraction:
+def _amount(value: Quantity) -> Fraction:
     return Fraction(quantity.parse(value.value))

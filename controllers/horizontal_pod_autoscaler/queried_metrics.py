@@ -13,7 +13,7 @@ import asyncio
 import json
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Any
@@ -71,7 +71,7 @@ class QueriedMetrics:
         return sum((Fraction(value) for _, value in latest), Fraction(0))
 
 
-def _samples(latest: Sequence[tuple[Any, float]], now: datetime) -> dict[str, Sample]:
+def _samples(latest: Sequence[tuple[Mapping[str, str], float]], now: datetime) -> dict[str, Sample]:
     return {pod: Sample(Fraction(value), now) for labels, value in latest if (pod := labels.get("pod"))}
 
 

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from decimal import Decimal
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.autoscaling.v1.scale_pb2 import Scale
@@ -24,6 +24,9 @@ from steersman.rules.workloads.autoscaling import part_of
 
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading, Sample
 from controllers.horizontal_pod_autoscaler.pods import CountedPods, Readiness, group, request_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 
 @dataclass(frozen=True)
@@ -75,7 +78,7 @@ class _Usage:
 def recommend(
     metric: MetricSpec,
     reading: Reading,
-    pods: Sequence[Any],
+    pods: Sequence[Pod],
     scale: Scale,
     tolerance: Tolerance,
     readiness: Readiness,
@@ -112,7 +115,7 @@ def recommend(
 
 
 def _compare(
-    metric: MetricSpec, resource: str, samples: Mapping[str, Sample], pods: Sequence[Any], groups: CountedPods
+    metric: MetricSpec, resource: str, samples: Mapping[str, Sample], pods: Sequence[Pod], groups: CountedPods
 ) -> tuple[_Usage, MetricValueStatus, str]:
     """Return the usage of the pods, its average for the status, and both figures for people."""
     target = part_of(metric).target
@@ -164,7 +167,7 @@ def _count(pods: int, kind: str) -> str:
 
 
 def _of_value(
-    metric: MetricSpec, value: Fraction, pods: Sequence[Any], scale: Scale, tolerance: Tolerance
+    metric: MetricSpec, value: Fraction, pods: Sequence[Pod], scale: Scale, tolerance: Tolerance
 ) -> Recommendation:
     """Return the recommendation for one value that all pods share."""
     target = part_of(metric).target

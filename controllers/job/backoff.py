@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any
 
 from steersman.batch.v1.job_pb2 import Job
 from steersman.core.v1.pod_pb2 import Pod
@@ -53,7 +52,7 @@ class Failures:
         return _remaining_s(len(self.times), max(self.times.values()), now) if self.times else 0.0
 
 
-def index_delay_s(failed: Any, now: datetime) -> float:
+def index_delay_s(failed: Pod, now: datetime) -> float:
     """Return the seconds until the failed pod of an index may be replaced; 0: now."""
     return _remaining_s(sum(index_failures(failed)) + 1, finished_at(failed), now)
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman import errors
 from steersman.batch.v1.job_pb2 import Job
 from steersman.controller.controller import Result
@@ -25,7 +23,7 @@ MANY = 100
 PAUSE_S_PER_POD, PAUSE_MAX_S = 0.001, 5.0
 
 
-def is_managed_here(job: Any) -> bool:
+def is_managed_here(job: Job) -> bool:
     """Return whether this controller manages the job, and no external one does."""
     return not job.spec.HasField("managed_by") or job.spec.managed_by == NAME
 
@@ -44,7 +42,7 @@ class JobController:
         manager.informer(Job).on_change(self._forget_deleted)
         manager.reconciler(Job, owns=[Pod], watches={Pod: self._pods.adopters}, workers=8)(self.reconcile)
 
-    def _forget_deleted(self, old: Any, new: Any) -> None:
+    def _forget_deleted(self, old: Job | None, new: Job | None) -> None:
         if old is not None and (new is None or new.metadata.uid != old.metadata.uid):
             self._paused_until_s.pop(old.metadata.uid, None)
             self._failures.pop(old.metadata.uid, None)

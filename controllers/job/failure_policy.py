@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job, PodFailurePolicyOnExitCodesRequirement, PodFailurePolicyRule
+    from steersman.core.v1.pod_pb2 import Pod
 
 
 @dataclass(frozen=True)
@@ -20,7 +24,7 @@ class Reaction:
     message: str = ""
 
 
-def reaction_to(job: Any, pod: Any) -> Reaction:
+def reaction_to(job: Job, pod: Pod) -> Reaction:
     """Return the reaction to a failed pod; the first matching rule decides."""
     if not job.spec.HasField("pod_failure_policy"):
         return Reaction()
@@ -31,7 +35,7 @@ def reaction_to(job: Any, pod: Any) -> Reaction:
     return Reaction()
 
 
-def _exit_code(wanted: Any, pod: Any) -> str:
+def _exit_code(wanted: PodFailurePolicyOnExitCodesRequirement, pod: Pod) -> str:
     for status in chain(pod.status.container_statuses, pod.status.init_container_statuses):
         code = status.state.terminated.exit_code
         if code == 0 or (wanted.HasField("container_name") and wanted.container_name != status.name):
@@ -41,7 +45,7 @@ def _exit_code(wanted: Any, pod: Any) -> str:
     return ""
 
 
-def _condition(rule: Any, pod: Any) -> str:
+def _condition(rule: PodFailurePolicyRule, pod: Pod) -> str:
     patterns = {(pattern.type, pattern.status) for pattern in rule.on_pod_conditions}
     for condition in pod.status.conditions:
         if (condition.type, condition.status) in patterns:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
 
 from steersman import errors
 from steersman.batch.v1.job_pb2 import Job
@@ -31,7 +30,7 @@ class JobOrphans:
             watches={Job: self._pods_of_deleted},
         )(self.reconcile)
 
-    def _may_be_orphan(self, pod: Any) -> bool:
+    def _may_be_orphan(self, pod: Pod | None) -> bool:
         if pod is None or not is_tracked(pod):
             return False
         owner = controller_of(pod)
@@ -40,8 +39,8 @@ class JobOrphans:
         job = self._jobs.shared.get(Key(pod.metadata.namespace, owner.name))
         return owner.kind == "Job" and (job is None or job.metadata.uid != owner.uid)
 
-    def _pods_of_deleted(self, old: Any, new: Any) -> list[Key]:
-        if new is not None:
+    def _pods_of_deleted(self, old: Job | None, new: Job | None) -> list[Key]:
+        if old is None or new is not None:
             return []
         return [key_of(pod) for pod in self._pods.shared.by_index(BY_CONTROLLER, old.metadata.uid)]
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import condition, has_condition
@@ -15,6 +15,10 @@ from steersman.rules.validation.workloads import indexes
 from controllers.job.failure_policy import reaction_to
 from controllers.job.pods import NUMBER_MAX, has_failed, is_indexed
 from controllers.job.tally import Tally
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job, SuccessPolicyRule
+    from steersman.core.v1.pod_pb2 import Pod
 
 SUCCESS, FAILURE = "SuccessCriteriaMet", "FailureTarget"
 # Final conditions, which follow when all pods have ended and are counted.
@@ -36,7 +40,7 @@ class Outcome:
     message: str
 
 
-def outcome(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> Outcome | None:
+def outcome(job: Job, pods: Sequence[Pod], tally: Tally, now: datetime) -> Outcome | None:
     """Return the outcome of a job; None while it is open. An outcome in the status is never revised."""
     for type_ in (SUCCESS, FAILURE):
         if has_condition(job, type_):
@@ -46,7 +50,7 @@ def outcome(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> Outco
     return _failure(job, pods, tally, now) or _success(job, tally)
 
 
-def _failure(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> Outcome | None:
+def _failure(job: Job, pods: Sequence[Pod], tally: Tally, now: datetime) -> Outcome | None:
     spec = job.spec
     for pod in pods if spec.HasField("pod_failure_policy") else ():
         if has_failed(job, pod) and (reaction := reaction_to(job, pod)).action == "FailJob":
@@ -71,7 +75,7 @@ def _failure(job: Any, pods: Sequence[Any], tally: Tally, now: datetime) -> Outc
     return None
 
 
-def _restarts(pods: Sequence[Any]) -> int:
+def _restarts(pods: Sequence[Pod]) -> int:
     return sum(
         status.restart_count
         for pod in pods
@@ -80,14 +84,14 @@ def _restarts(pods: Sequence[Any]) -> int:
     )
 
 
-def deadline_s(job: Any, now: datetime) -> float | None:
+def deadline_s(job: Job, now: datetime) -> float | None:
     """Return the seconds until `activeDeadlineSeconds` are over; None without a deadline, or while it does not run."""
     if not job.spec.HasField("active_deadline_seconds") or job.spec.suspend or not job.status.HasField("start_time"):
         return None
     return float(job.spec.active_deadline_seconds) - (now - from_timestamp(job.status.start_time)).total_seconds()
 
 
-def _success(job: Any, tally: Tally) -> Outcome | None:
+def _success(job: Job, tally: Tally) -> Outcome | None:
     if is_indexed(job):
         for number, rule in enumerate(job.spec.success_policy.rules):
             if _meets(rule, tally, job.spec.completions):
@@ -98,7 +102,7 @@ def _success(job: Any, tally: Tally) -> Outcome | None:
     return None
 
 
-def _meets(rule: Any, tally: Tally, completions: int) -> bool:
+def _meets(rule: SuccessPolicyRule, tally: Tally, completions: int) -> bool:
     wanted = [(0, completions - 1)]
     if rule.HasField("succeeded_indexes"):
         # An elastic job may have fewer completions than when the rule was written.

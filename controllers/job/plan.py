@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from itertools import islice
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp, to_timestamp
 from steersman.rules.conditions import condition, has_condition, is_ready, job_end, set_condition
@@ -19,6 +19,10 @@ from controllers.job.tally import NOTED_MAX, Tally, count, is_counted_failure
 from controllers.job.template import job_pod
 from controllers.ownership.creation_failure import REPLICA_FAILURE, TOO_MANY_PENDING, limit_pending, set_replica_failure
 from controllers.ownership.deletion_rank import rank_for_deletion
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job, JobStatus
+    from steersman.core.v1.pod_pb2 import Pod
 
 # Maximum number of pods created or deleted in one round.
 BURST = 500
@@ -39,10 +43,10 @@ class JobPlan:
         look_again_s: seconds after which the plan changes without an event; None: never.
     """
 
-    status: Any
-    create: Sequence[Any] = ()
-    release: Sequence[Any] = ()
-    delete: Sequence[Any] = ()
+    status: JobStatus
+    create: Sequence[Pod] = ()
+    release: Sequence[Pod] = ()
+    delete: Sequence[Pod] = ()
     events: Sequence[tuple[str, str, str]] = ()
     look_again_s: float | None = None
 
@@ -51,13 +55,13 @@ class JobPlan:
 class _Pods:
     """Pods to create and delete, the seconds until more can be created, and why there are too few."""
 
-    create: list[Any] = field(default_factory=list)
-    delete: list[Any] = field(default_factory=list)
+    create: list[Pod] = field(default_factory=list)
+    delete: list[Pod] = field(default_factory=list)
     look_again_s: float | None = None
     held_back: str = ""
 
 
-def plan(job: Any, pods: Sequence[Any], now: datetime, failure: str = "", past: Failures | None = None) -> JobPlan:
+def plan(job: Job, pods: Sequence[Pod], now: datetime, failure: str = "", past: Failures | None = None) -> JobPlan:
     """Return the plan.
 
     Args:
@@ -110,7 +114,7 @@ def _soonest(*delays_s: float | None) -> float | None:
 # --- pods -----------------------------------------------------------------------------------------------------------
 
 
-def _pods(job: Any, pods: Sequence[Any], tally: Tally, now: datetime, past: Failures) -> _Pods:
+def _pods(job: Job, pods: Sequence[Pod], tally: Tally, now: datetime, past: Failures) -> _Pods:
     """Plan the pods of a job without an outcome. Creations wait until superfluous pods are deleted."""
     surplus = [*tally.abandoned, *_surplus(job, tally)][:BURST]
     if surplus or job.spec.suspend:
@@ -132,7 +136,7 @@ def _pods(job: Any, pods: Sequence[Any], tally: Tally, now: datetime, past: Fail
     return _Pods([job_pod(job) for _ in range(missing)])
 
 
-def _wanted(job: Any, tally: Tally) -> int:
+def _wanted(job: Job, tally: Tally) -> int:
     """Return the desired number of active pods."""
     spec = job.spec
     if spec.suspend:
@@ -143,7 +147,7 @@ def _wanted(job: Any, tally: Tally) -> int:
     return max(0, min(int(spec.parallelism), int(spec.completions) - tally.succeeded))
 
 
-def _surplus(job: Any, tally: Tally) -> list[Any]:
+def _surplus(job: Job, tally: Tally) -> list[Pod]:
     """Return the active pods that are too many, or whose index is invalid, settled or taken by another one."""
     surplus = _misplaced(job, tally) if is_indexed(job) else []
     known = {pod.metadata.uid for pod in surplus}
@@ -152,12 +156,12 @@ def _surplus(job: Any, tally: Tally) -> list[Any]:
     return surplus + rank_for_deletion(others)[:too_many] if too_many > 0 else surplus
 
 
-def _misplaced(job: Any, tally: Tally) -> list[Any]:
+def _misplaced(job: Job, tally: Tally) -> list[Pod]:
     settled = indexes.union(tally.completed, tally.failed_indexes)
-    by_index: dict[int | None, list[Any]] = {}
+    by_index: dict[int | None, list[Pod]] = {}
     for pod in tally.active:
         by_index.setdefault(index_of(job, pod), []).append(pod)
-    misplaced: list[Any] = []
+    misplaced: list[Pod] = []
     for index, same in by_index.items():
         if index is None or indexes.contains(settled, index):
             misplaced += same
@@ -166,7 +170,7 @@ def _misplaced(job: Any, tally: Tally) -> list[Any]:
     return misplaced
 
 
-def _open_indexes(job: Any, pods: Sequence[Any], tally: Tally) -> Iterator[int]:
+def _open_indexes(job: Job, pods: Sequence[Pod], tally: Tally) -> Iterator[int]:
     """Yield the indexes that need a pod, in ascending order."""
     taken = {index_of(job, pod) for pod in tally.active}
     if replaces_only_failed(job):
@@ -176,7 +180,7 @@ def _open_indexes(job: Any, pods: Sequence[Any], tally: Tally) -> Iterator[int]:
     return indexes.missing(settled, below=job.spec.completions)
 
 
-def _replacements(job: Any, pods: Sequence[Any], tally: Tally, missing: int, now: datetime) -> _Pods:
+def _replacements(job: Job, pods: Sequence[Pod], tally: Tally, missing: int, now: datetime) -> _Pods:
     """Plan the pods of a job whose indexes fail independently; an index that has to wait does not hold up others."""
     found = _Pods()
     for index in _open_indexes(job, pods, tally):
@@ -194,7 +198,7 @@ def _replacements(job: Any, pods: Sequence[Any], tally: Tally, missing: int, now
 # --- status ---------------------------------------------------------------------------------------------------------
 
 
-def _settle(job: Any, pods: Sequence[Any], tally: Tally, end: Outcome | None, status: Any) -> list[Any]:
+def _settle(job: Job, pods: Sequence[Pod], tally: Tally, end: Outcome | None, status: JobStatus) -> list[Pod]:
     """Count finished pods in the status, and return the pods whose finalizer can be removed once it is written."""
     noted = status.uncounted_terminated_pods
     tracked = [pod for pod in pods if is_tracked(pod)]
@@ -212,7 +216,7 @@ def _settle(job: Any, pods: Sequence[Any], tally: Tally, end: Outcome | None, st
             status.failed_indexes = indexes.text_of(tally.failed_indexes)
     replaceable = {pod.metadata.uid for pod in tally.replaceable.values()}
     ends = end is not None or job.metadata.HasField("deletion_timestamp")
-    release: list[Any] = []
+    release: list[Pod] = []
     for pod in tracked:
         uid = pod.metadata.uid
         if uid not in noted.succeeded and uid not in noted.failed:
@@ -231,7 +235,7 @@ def _settle(job: Any, pods: Sequence[Any], tally: Tally, end: Outcome | None, st
     return release
 
 
-def _counter(job: Any, pod: Any, end: Outcome | None) -> str | None:
+def _counter(job: Job, pod: Pod, end: Outcome | None) -> str | None:
     """Return the counter for a pod: "succeeded", "failed", or "" for none; None if the pod has not finished."""
     if pod.status.phase == "Succeeded":
         return "" if is_indexed(job) else "succeeded"
@@ -241,7 +245,9 @@ def _counter(job: Any, pod: Any, end: Outcome | None) -> str | None:
     return "failed" if end is not None and end.type == FAILURE else None
 
 
-def _conditions(job: Any, tally: Tally, end: Outcome | None, status: Any, now: datetime) -> list[tuple[str, str, str]]:
+def _conditions(
+    job: Job, tally: Tally, end: Outcome | None, status: JobStatus, now: datetime
+) -> list[tuple[str, str, str]]:
     """Set numbers, times and conditions in the status; return the events about them."""
     moment = to_timestamp(now, whole_seconds=True)
     status.active, status.terminating = len(tally.active), tally.terminating

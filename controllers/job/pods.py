@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import FINISHED, condition
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job
+    from steersman.core.v1.pod_pb2 import Pod
 
 FINALIZER = "batch.kubernetes.io/job-tracking"
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -15,47 +19,47 @@ INDEX_IGNORED_FAILURES = "batch.kubernetes.io/job-index-ignored-failure-count"
 NUMBER_MAX = 2**31 - 1
 
 
-def is_indexed(job: Any) -> bool:
+def is_indexed(job: Job) -> bool:
     """Return whether each completion has an index."""
-    return bool(job.spec.completion_mode == "Indexed")
+    return job.spec.completion_mode == "Indexed"
 
 
-def replaces_only_failed(job: Any) -> bool:
+def replaces_only_failed(job: Job) -> bool:
     """Return whether terminating pods are replaced only after they have finished."""
     return bool(job.spec.pod_replacement_policy == "Failed" or job.spec.HasField("pod_failure_policy"))
 
 
-def is_tracked(pod: Any) -> bool:
+def is_tracked(pod: Pod) -> bool:
     """Return whether the pod has the finalizer."""
     return FINALIZER in pod.metadata.finalizers
 
 
-def has_failed(job: Any, pod: Any) -> bool:
+def has_failed(job: Job, pod: Pod) -> bool:
     """Return whether the pod has failed, or counts as failed because it is terminating."""
     if pod.status.phase in FINISHED:
-        return bool(pod.status.phase == "Failed")
+        return pod.status.phase == "Failed"
     return bool(pod.metadata.HasField("deletion_timestamp")) and not replaces_only_failed(job)
 
 
-def index_of(job: Any, pod: Any) -> int | None:
+def index_of(job: Job, pod: Pod) -> int | None:
     """Return the pod's completion index; None without a valid one."""
     number = _number(pod, INDEX)
     return number if number is not None and number < job.spec.completions else None
 
 
-def index_failures(pod: Any) -> tuple[int, int]:
+def index_failures(pod: Pod) -> tuple[int, int]:
     """Return the failures of the pod's index before this pod: those that count, and ignored ones."""
     return _number(pod, INDEX_FAILURES) or 0, _number(pod, INDEX_IGNORED_FAILURES) or 0
 
 
-def _number(pod: Any, annotation: str) -> int | None:
+def _number(pod: Pod, annotation: str) -> int | None:
     """Return the number in an annotation; None without one, since users can write any text there."""
     text = pod.metadata.annotations.get(annotation, "")
     valid = text.isascii() and text.isdigit() and len(text) <= 10 and int(text) <= NUMBER_MAX
     return int(text) if valid else None
 
 
-def finished_at(pod: Any) -> datetime:
+def finished_at(pod: Pod) -> datetime:
     """Return the time at which the pod finished."""
     ended = [status.state.terminated.finished_at for status in pod.status.container_statuses]
     if ended and all(moment.seconds for moment in ended):

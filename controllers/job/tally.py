@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import FINISHED, is_active
 from steersman.rules.validation.workloads import indexes
@@ -20,6 +20,10 @@ from steersman.rules.validation.workloads.indexes import Interval
 
 from controllers.job.failure_policy import reaction_to
 from controllers.job.pods import NUMBER_MAX, finished_at, has_failed, index_failures, index_of, is_indexed, is_tracked
+
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job
+    from steersman.core.v1.pod_pb2 import Pod
 
 # Limits the size of the status, and the pods that one round handles.
 NOTED_MAX = 500
@@ -41,17 +45,17 @@ class Tally:
             inherits its number of failures.
     """
 
-    active: Sequence[Any]
-    abandoned: Sequence[Any]
+    active: Sequence[Pod]
+    abandoned: Sequence[Pod]
     terminating: int
     succeeded: int
     failed: int
     completed: list[Interval]
     failed_indexes: list[Interval]
-    replaceable: Mapping[int, Any]
+    replaceable: Mapping[int, Pod]
 
 
-def count(job: Any, pods: Sequence[Any]) -> Tally:
+def count(job: Job, pods: Sequence[Pod]) -> Tally:
     """Count the pods that a job controls."""
     status = job.status
     noted = status.uncounted_terminated_pods
@@ -66,7 +70,7 @@ def count(job: Any, pods: Sequence[Any]) -> Tally:
         # Both sets stay disjoint, although two pods of one index may end differently.
         failed_indexes = _known_indexes(status.failed_indexes, job)
         completed = _add(_known_indexes(status.completed_indexes, job), job, succeeded, besides=failed_indexes)
-    replaceable: dict[int, Any] = {}
+    replaceable: dict[int, Pod] = {}
     if job.spec.HasField("backoff_limit_per_index"):
         fatal = [pod for pod in failed if _fails_index(job, pod)]
         failed_indexes = _add(failed_indexes, job, fatal, besides=completed)
@@ -87,35 +91,35 @@ def count(job: Any, pods: Sequence[Any]) -> Tally:
     )
 
 
-def is_counted_failure(job: Any, pod: Any) -> bool:
+def is_counted_failure(job: Job, pod: Pod) -> bool:
     """Return whether a failed pod counts: no rule ignores it, and its index is valid."""
     if is_indexed(job) and index_of(job, pod) is None:
         return False
     return reaction_to(job, pod).action != "Ignore"
 
 
-def _known_indexes(text: str, job: Any) -> list[Interval]:
+def _known_indexes(text: str, job: Job) -> list[Interval]:
     """Return the indexes in a status, without those above `completions`, which users may reduce."""
     return indexes.cut(indexes.parse(text, below=NUMBER_MAX), below=job.spec.completions)
 
 
-def _add(known: list[Interval], job: Any, pods: Sequence[Any], *, besides: list[Interval]) -> list[Interval]:
+def _add(known: list[Interval], job: Job, pods: Sequence[Pod], *, besides: list[Interval]) -> list[Interval]:
     """Return a set with the indexes of some pods added, except those in another set."""
     numbers = {index_of(job, pod) for pod in pods}
     new = (number for number in numbers if number is not None and not indexes.contains(besides, number))
     return indexes.union(known, indexes.from_numbers(new))
 
 
-def _fails_index(job: Any, pod: Any) -> bool:
+def _fails_index(job: Job, pod: Pod) -> bool:
     action = reaction_to(job, pod).action
     if action == "FailIndex":
         return True
     return action != "Ignore" and index_failures(pod)[0] >= job.spec.backoff_limit_per_index
 
 
-def _replaceable(job: Any, failed: Sequence[Any], active: Sequence[Any], settled: list[Interval]) -> dict[int, Any]:
+def _replaceable(job: Job, failed: Sequence[Pod], active: Sequence[Pod], settled: list[Interval]) -> dict[int, Pod]:
     running = {index_of(job, pod) for pod in active}
-    found: dict[int, Any] = {}
+    found: dict[int, Pod] = {}
     for pod in sorted(failed, key=lambda pod: (sum(index_failures(pod)), finished_at(pod), pod.metadata.name)):
         index = index_of(job, pod)
         if index is not None and index not in running and not indexes.contains(settled, index):

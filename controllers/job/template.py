@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1.pod_pb2 import Pod
 
@@ -11,10 +11,13 @@ from controllers.job.failure_policy import reaction_to
 from controllers.job.pods import INDEX, INDEX_FAILURES, INDEX_IGNORED_FAILURES, index_failures
 from controllers.ownership.template import PREFIX_CHARACTERS_MAX, pod_from
 
+if TYPE_CHECKING:
+    from steersman.batch.v1.job_pb2 import Job
+
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 
 
-def job_pod(job: Any, index: int | None = None, replaced: Any | None = None) -> Pod:
+def job_pod(job: Job, index: int | None = None, replaced: Pod | None = None) -> Pod:
     """Return a new pod.
 
     Args:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.node_pb2 import Node
@@ -11,6 +11,9 @@ from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 
 from controllers.kube_state.pods import STATUSES
 from controllers.kube_state.samples import Sample, one_of, resources
+
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import Workload
 
 # By kind and metric, the field with its value.
 _FIELDS: dict[str, dict[str, str]] = {
@@ -58,13 +61,13 @@ _FIELDS: dict[str, dict[str, str]] = {
 }
 
 
-def of_workload(kind: str) -> Callable[[Any], Iterator[Sample]]:
+def of_workload(kind: str) -> Callable[[Workload], Iterator[Sample]]:
     """Return the function that yields the metrics of an object of a kind, such as "deployment"."""
     fields = {f"kube_{kind}_{metric}": tuple(path.split(".")) for metric, path in _FIELDS[kind].items()}
     # Jobs have a label of their own.
     label = "job_name" if kind == "job" else kind
 
-    def samples(obj: Any) -> Iterator[Sample]:
+    def samples(obj: Workload) -> Iterator[Sample]:
         labels = {"namespace": obj.metadata.namespace, label: obj.metadata.name}
         for metric, (part, field) in fields.items():
             value = getattr(getattr(obj, part), field)

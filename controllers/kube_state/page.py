@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from google.protobuf.message import Message
 from steersman.apps.v1.daemon_set_pb2 import DaemonSet
 from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
@@ -22,7 +23,7 @@ from controllers.kube_state.pods import of_pod
 from controllers.kube_state.samples import Sample, render
 
 PATH = "/metrics/kube-state"
-_KINDS: dict[type[Any], Callable[[Any], Iterator[Sample]]] = {
+_KINDS: dict[type[Message], Callable[[Any], Iterator[Sample]]] = {
     Pod: of_pod,
     Node: of_node,
     Namespace: of_namespace,

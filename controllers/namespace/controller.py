@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 import structlog
+from google.protobuf.message import Message
 from steersman import errors, kinds
 from steersman.client import ResourceClient
 from steersman.controller.controller import Result
 from steersman.controller.indexes import BY_NAMESPACE, namespace_of
 from steersman.controller.informer import Informer, Key, key_of
-from steersman.controller.manager import Manager
+from steersman.controller.manager import Concerned, Manager
 from steersman.controller.status import write_status
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.kinds import Kind
 
 from controllers.namespace import plan as planning
+from controllers.objects import ApiObject, last_known
 
 log = structlog.get_logger(__name__)
 
@@ -35,7 +37,7 @@ UNSEEN_RETRY_S = 1.0
 class _Content:
     """Objects that remain after a deletion was requested, and errors."""
 
-    remaining: dict[Kind, Sequence[Any]] = field(default_factory=dict)
+    remaining: dict[Kind, Sequence[ApiObject]] = field(default_factory=dict)
     failures: dict[Kind, errors.ApiError] = field(default_factory=dict)
 
 
@@ -51,12 +53,12 @@ class NamespaceController:
         }
         for informer in self._informers.values():
             informer.add_index(BY_NAMESPACE, namespace_of)
-        watches: Mapping[type[Any], Any] = {kind.message: self._terminating for kind in self._informers}
+        watches: dict[type[Message], Concerned] = {kind.message: self._terminating for kind in self._informers}
         manager.reconciler(Namespace, watches=watches, workers=2)(self.reconcile)
 
-    def _terminating(self, old: Any, new: Any) -> list[Key]:
+    def _terminating(self, old: ApiObject | None, new: ApiObject | None) -> list[Key]:
         """Return the namespace of a changed object if it is being deleted."""
-        key = Key("", (new if new is not None else old).metadata.namespace)
+        key = Key("", last_known(old, new).metadata.namespace)
         namespace = self._namespaces.shared.get(key)
         return [key] if namespace is not None and namespace.metadata.HasField("deletion_timestamp") else []
 
@@ -81,7 +83,7 @@ class NamespaceController:
 
     async def _empty(self, contents: Sequence[Kind], namespace: str) -> _Content:
         """Delete all objects of some kinds. Makes no calls while the caches show only terminating objects."""
-        cached: dict[Kind, Sequence[Any]] = {
+        cached: dict[Kind, Sequence[ApiObject]] = {
             kind: found
             for kind in contents
             if kind in self._informers and (found := self._informers[kind].shared.by_index(BY_NAMESPACE, namespace))
@@ -91,7 +93,7 @@ class NamespaceController:
         content = _Content()
 
         async def delete(kind: Kind) -> None:
-            client: ResourceClient[Any] = self._api.resource(kind)
+            client: ResourceClient[Message] = self._api.resource(kind)
             try:
                 if await client.list(namespace=namespace):
                     await client.delete_collection(namespace=namespace)

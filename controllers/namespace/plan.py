@@ -5,18 +5,22 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Any
+from typing import TypeVar
 
 from steersman.core.v1.namespace_pb2 import Namespace, NamespaceStatus
 from steersman.kinds import Kind
 from steersman.rules.conditions import set_condition
+
+from controllers.objects import ApiObject
+
+T = TypeVar("T")
 
 FAILURE = "NamespaceDeletionContentFailure"
 CONTENT_REMAINING, FINALIZERS_REMAINING = "NamespaceContentRemaining", "NamespaceFinalizersRemaining"
 
 
 def status(
-    namespace: Namespace, remaining: Mapping[Kind, Sequence[Any]], failures: Mapping[Kind, str], now: datetime
+    namespace: Namespace, remaining: Mapping[Kind, Sequence[ApiObject]], failures: Mapping[Kind, str], now: datetime
 ) -> NamespaceStatus:
     """Return the status of a terminating namespace.
 
@@ -49,5 +53,5 @@ def status(
     return result
 
 
-def _sorted(by_kind: Mapping[Kind, Any]) -> list[tuple[Kind, Any]]:
+def _sorted(by_kind: Mapping[Kind, T]) -> list[tuple[Kind, T]]:
     return sorted(by_kind.items(), key=lambda each: each[0].qualified_plural)

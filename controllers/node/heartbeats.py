@@ -14,7 +14,7 @@ or its apiserver or the store was. No node is unreachable meanwhile, and all get
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import condition
 from steersman.rules.nodes.heartbeats import (
@@ -27,6 +27,10 @@ from steersman.rules.nodes.heartbeats import (
     nodes_in,
     scaled,
 )
+
+if TYPE_CHECKING:
+    from steersman.coordination.v1.lease_pb2 import Lease
+    from steersman.core.v1.node_pb2 import Node
 
 # Nodes that were silent for this share of the grace period do not count as ready: when all nodes are cut off at once,
 # the first one to miss its renewal must not be taken for the only one. More than a renewal takes.
@@ -99,7 +103,7 @@ class HeartbeatMonitor:
         self._lost.pop(node, None)
         self._disconnected.discard(node)
 
-    def observe_node(self, name: str, lease: Any | None, node: Any | None, now_s: float) -> None:
+    def observe_node(self, name: str, lease: Lease | None, node: Node | None, now_s: float) -> None:
         """Record the present Lease and status of a node."""
         ready = condition(node, "Ready") if node is not None else None
         renewed = f"{lease.spec.renew_time.seconds}.{lease.spec.renew_time.nanos}" if lease is not None else ""
@@ -112,7 +116,7 @@ class HeartbeatMonitor:
                 self._lost.pop(name, None)
                 self._disconnected.discard(name)
 
-    def observe_apiserver(self, name: str, lease: Any | None, now_s: float) -> frozenset[str]:
+    def observe_apiserver(self, name: str, lease: Lease | None, now_s: float) -> frozenset[str]:
         """Record the lease of an apiserver, None if it was deleted; return the nodes whose connection changed."""
         renewal = lease.spec.renew_time.SerializeToString() if lease is not None else None
         if lease is not None and renewal != self._reports.get(name, _NO_REPORT).renewal:

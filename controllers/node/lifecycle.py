@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from datetime import datetime
 from enum import Enum
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.clock import to_timestamp
@@ -14,6 +14,9 @@ from steersman.rules.conditions import condition
 from steersman.rules.nodes.failover import NOT_READY, OUT_OF_SERVICE, UNREACHABLE, effective_tolerations
 from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 from steersman.rules.tolerations import toleration_s
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 _PRESSURE = {
     "MemoryPressure": "node.kubernetes.io/memory-pressure",
@@ -98,7 +101,7 @@ def _stamped(taint: Taint, stamp: Timestamp) -> Taint:
     return Taint(key=taint.key, value=taint.value, effect=taint.effect, time_added=stamp)
 
 
-def evict_in_s(pod: Any, node_taints: Sequence[Any], age_s: Callable[[Any], float]) -> float | None:
+def evict_in_s(pod: Pod, node_taints: Sequence[Taint], age_s: Callable[[Taint], float]) -> float | None:
     """Return the seconds until NoExecute taints evict a pod; None if it may stay.
 
     Args:

@@ -9,7 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum
-from typing import Any
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
 
 ZONE, REGION = "topology.kubernetes.io/zone", "topology.kubernetes.io/region"
 
@@ -39,7 +42,7 @@ class EvictionRates:
     unhealthy_share: float = 0.55
 
 
-def zone_of(node: Any) -> str:
+def zone_of(node: Node) -> str:
     """Return the region and zone of a node; all nodes without these labels share one."""
     labels = node.metadata.labels
     return f"{labels.get(REGION, '')}/{labels.get(ZONE, '')}"

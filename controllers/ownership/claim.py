@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
 from steersman.rules.conditions import is_terminating
 from steersman.rules.owners import controller_of
 from steersman.rules.selectors import Selector, of_map, of_message
 
-M = TypeVar("M", bound=Any)
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import Owned, Workload
+
+M = TypeVar("M", bound="Owned")
 
 
 @dataclass(frozen=True)
@@ -29,14 +32,14 @@ class PodClaim(Generic[M]):
     release: list[M]
 
 
-def selector_of(owner: Any) -> Selector:
+def selector_of(owner: Workload) -> Selector:
     """Return the selector of a workload."""
     if isinstance(owner, ReplicationController):
         return of_map(owner.spec.selector)
     return of_message(owner.spec.selector)
 
 
-def claim(owner: Any, objects: Iterable[M], *, may_adopt: Callable[[M], bool] = lambda _obj: True) -> PodClaim[M]:
+def claim(owner: Workload, objects: Iterable[M], *, may_adopt: Callable[[M], bool] = lambda _obj: True) -> PodClaim[M]:
     """Classify the objects in an owner's namespace. A terminating owner adopts and releases nothing.
 
     Args:

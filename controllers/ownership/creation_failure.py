@@ -4,15 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import set_condition
+
+if TYPE_CHECKING:
+    from steersman.apps.v1.replica_set_pb2 import ReplicaSetStatus
+    from steersman.batch.v1.job_pb2 import JobStatus
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1.replication_controller_pb2 import ReplicationControllerStatus
 
 REPLICA_FAILURE = "ReplicaFailure"
 TOO_MANY_PENDING = "TooManyPendingPods"
 
 
-def limit_pending(missing: int, active: Iterable[Any], pending_max: int) -> tuple[int, str]:
+def limit_pending(missing: int, active: Iterable[Pod], pending_max: int) -> tuple[int, str]:
     """Return how many of the missing pods to create now, and the reason if there are none.
 
     Pods above the limit are created when others have a node: a billion replicas must not fill the store.
@@ -29,10 +35,17 @@ def limit_pending(missing: int, active: Iterable[Any], pending_max: int) -> tupl
     return min(max(missing, 0), room), ""
 
 
-def set_replica_failure(status: Any, message: str, now: datetime, *, reason: str = "FailedCreate") -> None:
+def set_replica_failure(
+    status: ReplicaSetStatus | ReplicationControllerStatus | JobStatus,
+    message: str,
+    now: datetime,
+    *,
+    reason: str = "FailedCreate",
+) -> None:
     """Set the condition in a status; remove it if the message is empty."""
     if message:
         set_condition(status, REPLICA_FAILURE, "True", reason, message, now)
         return
-    for found in [each for each in status.conditions if each.type == REPLICA_FAILURE]:
-        status.conditions.remove(found)
+    for index in reversed(range(len(status.conditions))):
+        if status.conditions[index].type == REPLICA_FAILURE:
+            del status.conditions[index]

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import available_at, is_ready
 
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
-def rank_for_deletion(pods: Sequence[Any]) -> list[Any]:
+
+def rank_for_deletion(pods: Sequence[Pod]) -> list[Pod]:
     """Return the pods in the order of their deletion when there are too many.
 
     As in Kubernetes: unscheduled, pending, not ready, lower deletion cost, more pods on the same node, ready for a
@@ -18,7 +21,7 @@ def rank_for_deletion(pods: Sequence[Any]) -> list[Any]:
     """
     per_node = Counter(pod.spec.node_name for pod in pods)
 
-    def rank(pod: Any) -> tuple[Any, ...]:
+    def rank(pod: Pod) -> tuple[object, ...]:
         phase = {"Pending": 0, "Unknown": 1, "": 0}.get(pod.status.phase, 2)
         ready_at = available_at(pod, 0)
         restarts = max((c.restart_count for c in pod.status.container_statuses), default=0)
@@ -37,7 +40,7 @@ def rank_for_deletion(pods: Sequence[Any]) -> list[Any]:
     return sorted(pods, key=rank)
 
 
-def _cost(pod: Any) -> int:
+def _cost(pod: Pod) -> int:
     try:
         return int(pod.metadata.annotations.get("controller.kubernetes.io/pod-deletion-cost", "0"))
     except ValueError:

@@ -10,9 +10,15 @@ create or delete a second time.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, TypeVar
+from copy import deepcopy
+from typing import TYPE_CHECKING, Generic, TypeVar
 
-M = TypeVar("M", bound=Any)
+if TYPE_CHECKING:
+    from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+
+    from controllers.ownership.kinds import Owned, Owner
+
+M = TypeVar("M", bound="Owner | Owned | EndpointSlice")
 
 
 class Expectations(Generic[M]):
@@ -38,8 +44,7 @@ class Expectations(Generic[M]):
         """Record an object as the apiserver returned it after a delete."""
         if not self._owner_exists(owner_uid):
             return
-        terminating = type(obj)()
-        terminating.CopyFrom(obj)
+        terminating = deepcopy(obj)
         # Without a grace period the last version has no deletion timestamp.
         terminating.metadata.deletion_timestamp.SetInParent()
         self._deleted.setdefault(owner_uid, {})[obj.metadata.uid] = terminating

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 from steersman.controller.manager import Manager
 from steersman.core.v1.pod_pb2 import Pod
@@ -11,12 +11,17 @@ from steersman.core.v1.pod_pb2 import Pod
 from controllers.ownership.failure_backoff import FailureBackoff
 from controllers.ownership.owned_objects import OwnedObjects
 
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import RevisionOwner
 
-class FailedPods:
+O = TypeVar("O", bound="RevisionOwner")  # noqa: E741
+
+
+class FailedPods(Generic[O]):
     """Deletes finished pods, so that the controller creates new ones; each less often the more of them fail."""
 
     def __init__(
-        self, manager: Manager, pods: OwnedObjects[Any, Pod], *, place_of: Callable[[Any], str], reason: str
+        self, manager: Manager, pods: OwnedObjects[O, Pod], *, place_of: Callable[[Pod], str], reason: str
     ) -> None:
         """Create it.
 
@@ -33,7 +38,7 @@ class FailedPods:
         self._reason = reason
         self._backoff = FailureBackoff()
 
-    async def delete(self, owner: Any, pods: Iterable[Any]) -> float | None:
+    async def delete(self, owner: O, pods: Iterable[Pod]) -> float | None:
         """Delete the pods that are due; return the seconds until the next one.
 
         Raises:

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
-M = TypeVar("M", bound=Any)
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import Owned
+
+M = TypeVar("M", bound="Owned")
 # Where pods replace each other: the uid of their owner, and a node or an ordinal.
 Place = tuple[str, str]
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable, Coroutine, Iterable, Sequence
-from typing import Any, Generic, TypeVar
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 import structlog
-from google.protobuf.message import Message
 from steersman import errors, kinds
 from steersman.controller.indexes import (
     BY_CONTROLLER,
@@ -22,17 +22,21 @@ from steersman.controller.indexes import (
 )
 from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Manager
-from steersman.resource import ResourceClient
 from steersman.rules.conditions import is_terminating
 from steersman.rules.owners import controller_of, owned_by
 
 from controllers.ownership.claim import claim, selector_of
 from controllers.ownership.expectations import Expectations
 
+if TYPE_CHECKING:
+    from steersman.meta.v1.object_meta_pb2 import OwnerReference
+
+    from controllers.ownership.kinds import Owned, Owner
+
 log = structlog.get_logger(__name__)
 
-O = TypeVar("O", bound=Message)  # noqa: E741
-M = TypeVar("M", bound=Message)
+O = TypeVar("O", bound="Owner")  # noqa: E741
+M = TypeVar("M", bound="Owned")
 
 # Size of the first batch of creations. It doubles with each success, so that an exhausted quota causes only one
 # failure.
@@ -67,8 +71,8 @@ class OwnedObjects(Generic[O, M]):
         """
         self._recorder = manager.recorder
         self._owner_kind = kinds.of(owner)
-        self._owner_client: ResourceClient[Any] = manager.api.resource(owner)
-        self._client: ResourceClient[Any] = manager.api.resource(owned)
+        self._owner_client = manager.api.resource(owner)
+        self._client = manager.api.resource(owned)
         self._owners = manager.informer(owner)
         self._informer = manager.informer(owned)
         self._field_manager = field_manager
@@ -76,18 +80,16 @@ class OwnedObjects(Generic[O, M]):
         self._finalizer = finalizer
         self._owners.add_index(BY_UID, uid_of)
         self._owners.add_index(BY_NAMESPACE, namespace_of)
-        self._expectations: Expectations[Any] = Expectations(
-            lambda uid: bool(self._owners.shared.by_index(BY_UID, uid))
-        )
+        self._expectations: Expectations[M] = Expectations(lambda uid: bool(self._owners.shared.by_index(BY_UID, uid)))
         self._informer.add_index(BY_CONTROLLER, controller_uid_of)
         self._informer.add_index(WITHOUT_CONTROLLER, orphan_namespace_of)
         self._owners.on_change(self._forget_deleted)
 
-    def _forget_deleted(self, old: Any, new: Any) -> None:
-        if new is None:
+    def _forget_deleted(self, old: O | None, new: O | None) -> None:
+        if old is not None and new is None:
             self._expectations.forget(old.metadata.uid)
 
-    def adopters(self, old: Any, new: Any) -> list[Key]:
+    def adopters(self, old: M | None, new: M | None) -> list[Key]:
         """Return the owners that may adopt a changed object."""
         if new is None or controller_of(new) is not None or is_terminating(new):
             return []
@@ -98,7 +100,7 @@ class OwnedObjects(Generic[O, M]):
 
     def controlled_by(self, owner: O) -> list[M]:
         """Return the objects that an owner controls, whatever their labels. Do not change them."""
-        uid = _metadata(owner).uid
+        uid = owner.metadata.uid
         cached = self._informer.shared.by_index(BY_CONTROLLER, uid)
         return [obj for obj in self._apply(uid, cached) if _is_controlled_by(obj, uid)]
 
@@ -108,7 +110,7 @@ class OwnedObjects(Generic[O, M]):
         Raises:
             ApiError: an object could not be changed, by a conflict for example.
         """
-        uid, namespace = _metadata(owner).uid, _metadata(owner).namespace
+        uid, namespace = owner.metadata.uid, owner.metadata.namespace
         index = self._informer.shared.by_index
         candidates = self._apply(uid, [*index(BY_CONTROLLER, uid), *index(WITHOUT_CONTROLLER, namespace)])
         claimed = claim(owner, candidates, may_adopt=may_adopt)
@@ -118,34 +120,32 @@ class OwnedObjects(Generic[O, M]):
             return claimed.owned
         return claimed.owned + [adopted for obj in claimed.adopt if (adopted := await self._adopt(owner, obj))]
 
-    def _apply(self, uid: str, cached: Iterable[Any]) -> list[Any]:
+    def _apply(self, uid: str, cached: Iterable[M]) -> list[M]:
         return self._expectations.apply(uid, cached, self._informer.resource_version)
 
     async def _may_adopt(self, owner: O) -> bool:
         """Return whether the apiserver still has the owner. The cache may show a deleted one with orphaned objects."""
-        metadata = _metadata(owner)
+        metadata = owner.metadata
         try:
             current = await self._owner_client.get(metadata.name, namespace=metadata.namespace)
         except errors.NotFound:
             return False
         return bool(current.metadata.uid == metadata.uid) and not is_terminating(current)
 
-    async def _adopt(self, owner: O, obj: Any) -> Any | None:
-        changed = type(obj)()
-        changed.CopyFrom(obj)
+    async def _adopt(self, owner: O, obj: M) -> M | None:
+        changed = deepcopy(obj)
         changed.metadata.owner_references.append(self._reference(owner))
         self._add_finalizer(changed)
-        return await self._update(_metadata(owner).uid, changed)
+        return await self._update(owner.metadata.uid, changed)
 
-    async def _release(self, owner_uid: str, obj: Any) -> None:
-        changed = type(obj)()
-        changed.CopyFrom(obj)
+    async def _release(self, owner_uid: str, obj: M) -> None:
+        changed = deepcopy(obj)
         del changed.metadata.owner_references[:]
         changed.metadata.owner_references.extend(o for o in obj.metadata.owner_references if o.uid != owner_uid)
         self._drop_finalizer(changed)
         await self._update(owner_uid, changed)
 
-    async def _update(self, owner_uid: str, changed: Any) -> Any | None:
+    async def _update(self, owner_uid: str, changed: M) -> M | None:
         """Update an object; return None if it was deleted."""
         try:
             written = await self._client.update(changed, field_manager=self._field_manager)
@@ -160,13 +160,13 @@ class OwnedObjects(Generic[O, M]):
         Raises:
             Conflict: the object has changed.
         """
-        return await self._update(_metadata(owner).uid, changed)
+        return await self._update(owner.metadata.uid, changed)
 
-    def _add_finalizer(self, obj: Any) -> None:
+    def _add_finalizer(self, obj: M) -> None:
         if self._finalizer and self._finalizer not in obj.metadata.finalizers:
             obj.metadata.finalizers.append(self._finalizer)
 
-    def _drop_finalizer(self, obj: Any) -> None:
+    def _drop_finalizer(self, obj: M) -> None:
         if self._finalizer in obj.metadata.finalizers:
             obj.metadata.finalizers.remove(self._finalizer)
 
@@ -178,11 +178,10 @@ class OwnedObjects(Generic[O, M]):
         """
         await _all(self._remove_finalizer(owner, obj) for obj in objects)
 
-    async def _remove_finalizer(self, owner: O, obj: Any) -> None:
-        changed = type(obj)()
-        changed.CopyFrom(obj)
+    async def _remove_finalizer(self, owner: O, obj: M) -> None:
+        changed = deepcopy(obj)
         self._drop_finalizer(changed)
-        await self._update(_metadata(owner).uid, changed)
+        await self._update(owner.metadata.uid, changed)
 
     async def create(self, owner: O, objects: Sequence[M]) -> list[M]:
         """Create objects controlled by the owner, until the first failure; return them.
@@ -202,9 +201,9 @@ class OwnedObjects(Generic[O, M]):
             batch *= 2
         return created
 
-    async def _create(self, owner: O, obj: Any) -> Any:
+    async def _create(self, owner: O, obj: M) -> M:
         kind = self._client.kind
-        obj.metadata.namespace = _metadata(owner).namespace
+        obj.metadata.namespace = owner.metadata.namespace
         obj.metadata.owner_references.append(self._reference(owner))
         self._add_finalizer(obj)
         try:
@@ -218,8 +217,8 @@ class OwnedObjects(Generic[O, M]):
                 error.message = re.sub(f"({name})[a-z0-9]+", r"\1*", error.message)
             self._recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error.message}")
             raise
-        self._expectations.written(_metadata(owner).uid, created)
-        log.debug("created object", kind=kind.kind, name=created.metadata.name, owner=_metadata(owner).name)
+        self._expectations.written(owner.metadata.uid, created)
+        log.debug("created object", kind=kind.kind, name=created.metadata.name, owner=owner.metadata.name)
         self._record(owner, "SuccessfulCreate", f"Created {kind.singular}: {created.metadata.name}")
         return created
 
@@ -231,7 +230,7 @@ class OwnedObjects(Generic[O, M]):
         """
         await _all(self._delete(owner, obj, reason) for obj in objects)
 
-    async def _delete(self, owner: O, obj: Any, reason: str) -> None:
+    async def _delete(self, owner: O, obj: M, reason: str) -> None:
         metadata = obj.metadata
         try:
             # The kind's default may leave the objects of a deleted object behind, as for the pods of a Job.
@@ -243,27 +242,23 @@ class OwnedObjects(Generic[O, M]):
         else:
             text = f"Deleted {self._client.kind.singular}: {metadata.name}"
             self._record(owner, "SuccessfulDelete", f"{text}: {reason}" if reason else text)
-        self._expectations.deleted(_metadata(owner).uid, deleted)
+        self._expectations.deleted(owner.metadata.uid, deleted)
 
     def _record(self, owner: O, reason: str, message: str) -> None:
         if self._events:
             self._recorder.event(owner, "Normal", reason, message)
 
-    def _reference(self, owner: O) -> Any:
+    def _reference(self, owner: O) -> OwnerReference:
         return owned_by(owner, self._owner_kind.kind, self._owner_kind.api_version)
 
 
-async def _all(calls: Iterable[Coroutine[Any, Any, None]]) -> None:
+async def _all(calls: Iterable[Awaitable[None]]) -> None:
     """Run calls concurrently to their end, then raise the first error."""
     for result in await asyncio.gather(*calls, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result
 
 
-def _metadata(obj: Any) -> Any:
-    return obj.metadata
-
-
-def _is_controlled_by(obj: Any, uid: str) -> bool:
+def _is_controlled_by(obj: Owned, uid: str) -> bool:
     reference = controller_of(obj)
     return reference is not None and reference.uid == uid

@@ -5,9 +5,9 @@ A controller that computed it from an old version would count twice, or create a
 
 from __future__ import annotations
 
-from typing import Any, Generic, TypeVar
+from copy import deepcopy
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from google.protobuf.message import Message
 from steersman.controller.indexes import BY_UID, uid_of
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
@@ -15,7 +15,12 @@ from steersman.resource import ResourceClient
 
 from controllers.ownership.expectations import Expectations
 
-O = TypeVar("O", bound=Message)  # noqa: E741
+if TYPE_CHECKING:
+    from steersman.batch.v1.cron_job_pb2 import CronJob, CronJobStatus
+    from steersman.batch.v1.job_pb2 import Job, JobStatus
+
+
+O = TypeVar("O", bound="Job | CronJob")  # noqa: E741
 
 
 class OwnerStatus(Generic[O]):
@@ -26,33 +31,30 @@ class OwnerStatus(Generic[O]):
         self._informer = manager.informer(kind)
         self._field_manager = field_manager
         self._informer.add_index(BY_UID, uid_of)
-        self._written: Expectations[Any] = Expectations(lambda uid: bool(self._informer.shared.by_index(BY_UID, uid)))
+        self._written: Expectations[O] = Expectations(lambda uid: bool(self._informer.shared.by_index(BY_UID, uid)))
         self._informer.on_change(self._forget_deleted)
 
-    def _forget_deleted(self, old: Any, new: Any) -> None:
-        if new is None:
+    def _forget_deleted(self, old: O | None, new: O | None) -> None:
+        if old is not None and new is None:
             self._written.forget(old.metadata.uid)
 
     def read(self, key: Key) -> O | None:
         """Return the newest known version of an object; None if it does not exist. Do not change it."""
-        cached: Any = self._informer.get(key)
+        cached = self._informer.get(key)
         if cached is None:
             return None
         [newest] = self._written.apply(cached.metadata.uid, [cached], self._informer.resource_version)
-        found: O = newest
-        return found
+        return newest
 
-    async def write(self, obj: O, status: Any) -> O:
+    async def write(self, obj: O, status: JobStatus | CronJobStatus) -> O:
         """Write the status and return the object, unless it has changed.
 
         Raises:
             Conflict: it has changed.
             NotFound: it was deleted.
         """
-        changed: Any = type(obj)()
-        changed.CopyFrom(obj)
+        changed: Any = deepcopy(obj)
         changed.status.CopyFrom(status)
-        written: Any = await self._client.update_status(changed, field_manager=self._field_manager)
+        written = await self._client.update_status(changed, field_manager=self._field_manager)
         self._written.written(written.metadata.uid, written)
-        result: O = written
-        return result
+        return written

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Any
+from copy import deepcopy
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 from steersman import errors
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
@@ -14,21 +15,26 @@ from steersman.rules.owners import controller_of
 from controllers.ownership.owned_objects import OwnedObjects
 from controllers.ownership.revisions import data_of, find, new_revision, oldest_first, surplus
 
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import RevisionOwner
+
+O = TypeVar("O", bound="RevisionOwner")  # noqa: E741
+
 REVISION_MAX = 2**63 - 1
 
 
-class RevisionHistory:
+class RevisionHistory(Generic[O]):
     """Creates, renumbers and deletes the ControllerRevisions of one kind of workload."""
 
-    def __init__(self, manager: Manager, owner: type[Any], *, field_manager: str) -> None:
-        self._owners: ResourceClient[Any] = manager.api.resource(owner)
-        self._revisions: OwnedObjects[Any, ControllerRevision] = OwnedObjects(
+    def __init__(self, manager: Manager, owner: type[O], *, field_manager: str) -> None:
+        self._owners: ResourceClient[O] = manager.api.resource(owner)
+        self._revisions: OwnedObjects[O, ControllerRevision] = OwnedObjects(
             manager, owner, ControllerRevision, field_manager=field_manager, events=False
         )
         self._client = manager.api.controllerrevisions
         self._field_manager = field_manager
 
-    async def read(self, owner: Any) -> list[ControllerRevision]:
+    async def read(self, owner: O) -> list[ControllerRevision]:
         """Return the owner's revisions, oldest first. The last one is that of the current template.
 
         Raises:
@@ -50,7 +56,7 @@ class RevisionHistory:
             raise errors.Conflict(f"controllerrevision/{current.metadata.name} was deleted")
         return [*(each for each in revisions if each is not current), written]
 
-    async def _create(self, owner: Any, number: int) -> ControllerRevision:
+    async def _create(self, owner: O, number: int) -> ControllerRevision:
         revision = new_revision(owner, number)
         try:
             [created] = await self._revisions.create(owner, [revision])
@@ -61,13 +67,12 @@ class RevisionHistory:
             is_own = reference is not None and reference.uid == owner.metadata.uid
             if is_own and existing.data.raw == data_of(owner.spec.template):
                 return existing
-        changed = type(owner)()
-        changed.CopyFrom(owner)
+        changed = deepcopy(owner)
         changed.status.collision_count += 1
         await self._owners.update_status(changed, field_manager=self._field_manager)
         raise errors.Conflict(f"controllerrevision/{revision.metadata.name} belongs to another object")
 
-    async def clean_up(self, owner: Any, revisions: Sequence[ControllerRevision], in_use: Collection[str]) -> None:
+    async def clean_up(self, owner: O, revisions: Sequence[ControllerRevision], in_use: Collection[str]) -> None:
         """Delete the oldest revisions above the owner's history limit.
 
         Args:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.core.v1.pod_pb2 import PodTemplateSpec
@@ -17,6 +17,9 @@ from steersman.rules.defaults.pod import pod_spec
 from steersman.rules.workloads.templates import is_stored_form
 
 from controllers.ownership.template import hash_of, named_by_hash
+
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import RevisionOwner
 
 # The label of pods with their revision, and that of revisions with their hash.
 REVISION_LABEL, HASH_LABEL = "controller-revision-hash", "controller.kubernetes.io/hash"
@@ -68,7 +71,7 @@ def oldest_first(revisions: Iterable[ControllerRevision]) -> list[ControllerRevi
     )
 
 
-def new_revision(owner: Any, number: int) -> ControllerRevision:
+def new_revision(owner: RevisionOwner, number: int) -> ControllerRevision:
     """Return a revision of the owner's template."""
     template = owner.spec.template
     name_hash = hash_of(template, owner.status.collision_count)

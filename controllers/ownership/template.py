@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import hashlib
-from typing import Any
 
-from steersman.core.v1.pod_pb2 import Pod
+from steersman.core.v1.pod_pb2 import Pod, PodTemplateSpec
 
 # Leaves room for the suffix that the apiserver generates.
 PREFIX_CHARACTERS_MAX = 58
@@ -15,7 +14,7 @@ HASH_CHARACTERS = 10
 NAME_CHARACTERS_MAX = 253
 
 
-def pod_from(template: Any, owner_name: str) -> Pod:
+def pod_from(template: PodTemplateSpec, owner_name: str) -> Pod:
     """Return a new pod with a generated name."""
     pod = Pod(spec=template.spec)
     pod.metadata.generate_name = f"{owner_name[:PREFIX_CHARACTERS_MAX]}-"
@@ -30,7 +29,7 @@ def named_by_hash(owner_name: str, name_hash: str) -> str:
     return f"{owner_name[: NAME_CHARACTERS_MAX - HASH_CHARACTERS - 1]}-{name_hash}"
 
 
-def hash_of(template: Any, collisions: int = 0) -> str:
+def hash_of(template: PodTemplateSpec, collisions: int = 0) -> str:
     """Return the hash of a template for names; `collisions` varies it after a collision with another template."""
     content = template.SerializeToString(deterministic=True) + collisions.to_bytes(4, "little")
     number = int.from_bytes(hashlib.sha256(content).digest()[:8], "little")

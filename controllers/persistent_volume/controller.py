@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 import structlog
 from steersman import errors
@@ -26,6 +25,7 @@ from steersman.rules.volumes.persistent_volumes import (
 )
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 
+from controllers.objects import last_known
 from controllers.persistent_volume import claim_plan, volume_plan
 from controllers.persistent_volume.claim_plan import Bind, Lose, Provision, Wait
 
@@ -35,16 +35,16 @@ MANAGER = "persistentvolume-controller"
 _BY_CLAIM, _FREE_BY_CLASS, _PENDING_BY_CLASS = "claim", "class of free volumes", "class of pending claims"
 
 
-def _claim_key(volume: Any) -> list[str]:
+def _claim_key(volume: PersistentVolume) -> list[str]:
     reference = volume.spec.claim_ref
     return [f"{reference.namespace}/{reference.name}"] if volume.spec.HasField("claim_ref") else []
 
 
-def _class_of_free(volume: Any) -> list[str]:
+def _class_of_free(volume: PersistentVolume) -> list[str]:
     return [] if volume.spec.HasField("claim_ref") else [volume_of(volume).class_name]
 
 
-def _class_of_pending(claim: Any) -> list[str]:
+def _class_of_pending(claim: PersistentVolumeClaim) -> list[str]:
     return [] if claim.spec.volume_name else [claim_of(claim).class_name]
 
 
@@ -70,7 +70,7 @@ class PersistentVolumeController:
             PersistentVolume, watches={PersistentVolumeClaim: self._volumes_of}, name="persistentvolume-binder"
         )(self.reconcile_volume)
 
-    def _claims_for(self, old: Any, new: Any) -> Iterable[Key]:
+    def _claims_for(self, old: PersistentVolume | None, new: PersistentVolume | None) -> Iterable[Key]:
         """Return the claims that a changed volume belongs to or may suit."""
         for volume in (old, new):
             if volume is not None and volume.spec.HasField("claim_ref"):
@@ -79,14 +79,14 @@ class PersistentVolumeController:
             for value in _class_of_free(new):
                 yield from map(key_of, self._claims.shared.by_index(_PENDING_BY_CLASS, value))
 
-    def _claims_of_class(self, _old: Any, new: Any) -> Iterable[Key]:
+    def _claims_of_class(self, _old: StorageClass | None, new: StorageClass | None) -> Iterable[Key]:
         """Return the claims that wait for a class, or for a default one."""
         for name in ("", new.metadata.name) if new is not None else ():
             yield from map(key_of, self._claims.shared.by_index(_PENDING_BY_CLASS, name))
 
-    def _volumes_of(self, old: Any, new: Any) -> Iterable[Key]:
+    def _volumes_of(self, old: PersistentVolumeClaim | None, new: PersistentVolumeClaim | None) -> Iterable[Key]:
         """Return the volumes of a changed claim."""
-        claim = new if new is not None else old
+        claim = last_known(old, new)
         yield from map(
             key_of, self._volumes.shared.by_index(_BY_CLAIM, f"{claim.metadata.namespace}/{claim.metadata.name}")
         )

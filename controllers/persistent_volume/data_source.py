@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import csi
 from steersman import quantity
 from steersman.controller.informer import Key
@@ -20,7 +18,7 @@ from controllers.volume_snapshot.plan import is_bound, terms_of
 SNAPSHOT_GROUP = "snapshot.storage.k8s.io"
 
 
-def snapshot_source(claim: Any) -> list[str]:
+def snapshot_source(claim: PersistentVolumeClaim) -> list[str]:
     """Index claims without a volume by the snapshot that theirs begins with."""
     reference = claim.spec.data_source_ref
     if claim.spec.volume_name or reference.kind != "VolumeSnapshot":

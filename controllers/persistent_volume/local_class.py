@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import structlog
 from google.protobuf.message import Message
@@ -45,7 +45,7 @@ def local_snapshot_class() -> VolumeSnapshotClass:
     return made
 
 
-def _runs_driver(_old: Any, new: Any) -> bool:
+def _runs_driver(_old: CSINode | None, new: CSINode | None) -> bool:
     return new is not None and any(entry.name == DRIVER for entry in new.spec.drivers)
 
 

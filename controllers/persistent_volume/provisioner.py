@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
 
 import csi
 import grpc
@@ -50,12 +49,12 @@ _BY_SNAPSHOT = "snapshot"
 _BY_PROVISIONER, _TO_DELETE = "requested provisioner", "driver of storage to delete"
 
 
-def _provisioner_of(claim: Any) -> list[str]:
+def _provisioner_of(claim: PersistentVolumeClaim) -> list[str]:
     provisioner = claim.metadata.annotations.get(PROVISIONER, "")
     return [provisioner] if provisioner and not claim.spec.volume_name else []
 
 
-def _is_requested_anew(old: Any, new: Any) -> bool:
+def _is_requested_anew(old: PersistentVolumeClaim | None, new: PersistentVolumeClaim | None) -> bool:
     """Return whether a change may let a request succeed. The node that we set ourselves after a failure does not."""
     if old is None or new is None or old.spec != new.spec:
         return True
@@ -64,12 +63,12 @@ def _is_requested_anew(old: Any, new: Any) -> bool:
     return is_scheduled or before.get(PROVISIONER) != after.get(PROVISIONER)
 
 
-def attached_volume(attachment: Any) -> list[str]:
+def attached_volume(attachment: VolumeAttachment) -> list[str]:
     """Index VolumeAttachments by their PersistentVolume."""
     return [attachment.spec.source.persistent_volume_name]
 
 
-def _deleter_of(volume: Any) -> list[str]:
+def _deleter_of(volume: PersistentVolume) -> list[str]:
     return [volume.metadata.annotations.get(PROVISIONED_BY, "")] if planning.is_storage_to_delete(volume) else []
 
 
@@ -114,7 +113,7 @@ class VolumeProvisioner:
     def _waiting_for(self, driver: str) -> Iterable[Key]:
         return map(key_of, self._claims.shared.by_index(_BY_PROVISIONER, driver))
 
-    def _restored_from(self, _old: Any, new: Any) -> Iterable[Key]:
+    def _restored_from(self, _old: VolumeSnapshot | None, new: VolumeSnapshot | None) -> Iterable[Key]:
         """Return the claims that wait for a snapshot to be ready."""
         if new is None or not new.status.ready_to_use:
             return []

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 
 AVAILABLE, BOUND, RELEASED, FAILED = "Available", "Bound", "Released", "Failed"
 
@@ -27,7 +31,7 @@ class VolumePlan:
     unbind: bool = False
 
 
-def plan(volume: Any, claim: Any | None) -> VolumePlan:
+def plan(volume: PersistentVolume, claim: PersistentVolumeClaim | None) -> VolumePlan:
     """Return the plan for a PersistentVolume.
 
     Args:
@@ -48,7 +52,7 @@ def plan(volume: Any, claim: Any | None) -> VolumePlan:
     return VolumePlan(AVAILABLE, unbind=True)
 
 
-def _reclaim(volume: Any) -> VolumePlan:
+def _reclaim(volume: PersistentVolume) -> VolumePlan:
     policy = volume.spec.persistent_volume_reclaim_policy
     if policy == "Recycle":
         return VolumePlan(

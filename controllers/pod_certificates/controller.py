@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any
 
 from steersman import errors
 from steersman._base.log import get_logger
@@ -55,7 +54,7 @@ class PodCertificateController:
             )
         return None
 
-    async def _answer(self, request: Any) -> None:
+    async def _answer(self, request: PodCertificateRequest) -> None:
         spec, namespace = request.spec, request.metadata.namespace
         authority = await self._authority.load()
         # Not from an informer, which may not have a new pod yet.

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
-from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequestStatus
+from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest, PodCertificateRequestStatus
 from steersman.clock import to_timestamp
 from steersman.rules.validation.signers import DENIED, FAILED, ISSUED, SECONDS_MIN
 from steersman.server.pki import Authority, renewal_time
 
 from component_base.certificates.pod_identity import spiffe_id
 
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
+
 # Tolerates clock skew between machines. The apiserver accepts 5 minutes.
 BACKDATED = timedelta(minutes=2)
 
 
-def answer(request: Any, pod: Any | None, authority: Authority, now: datetime) -> PodCertificateRequestStatus:
+def answer(
+    request: PodCertificateRequest, pod: Pod | None, authority: Authority, now: datetime
+) -> PodCertificateRequestStatus:
     """Return the status of an answered request.
 
     Args:
@@ -51,7 +56,7 @@ def answer(request: Any, pod: Any | None, authority: Authority, now: datetime) -
     return made
 
 
-def _find_refusal(request: Any, pod: Any | None) -> str:
+def _find_refusal(request: PodCertificateRequest, pod: Pod | None) -> str:
     """Return why the pod does not have the requested identity; empty if it has.
 
     The apiserver checks this for nodes, but other users may have the permission to create requests.

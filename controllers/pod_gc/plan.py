@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import FINISHED, is_ready
 from steersman.rules.nodes.failover import OUT_OF_SERVICE
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.pod_pb2 import Pod
 
 EVICTED = "Evicted"
 
@@ -22,13 +26,13 @@ class Removal:
         orphaned: True if its node does not exist.
     """
 
-    pod: Any
+    pod: Pod
     reason: str
     orphaned: bool = False
 
 
 def removals(
-    pods: Sequence[Any], nodes: Mapping[str, Any], gone_nodes: Collection[str], terminated_max: int
+    pods: Sequence[Pod], nodes: Mapping[str, Node], gone_nodes: Collection[str], terminated_max: int
 ) -> list[Removal]:
     """Return the pods to delete.
 
@@ -39,7 +43,7 @@ def removals(
         terminated_max: maximum number of finished pods; 0: no limit.
     """
     found: list[Removal] = []
-    ended: list[Any] = []
+    ended: list[Pod] = []
     for pod in pods:
         going = pod.metadata.HasField("deletion_timestamp")
         if pod.spec.node_name in gone_nodes:
@@ -58,10 +62,10 @@ def removals(
     return found
 
 
-def _rank(pod: Any) -> tuple[bool, int, str]:
+def _rank(pod: Pod) -> tuple[bool, int, str]:
     return pod.status.reason != EVICTED, pod.metadata.creation_timestamp.seconds, pod.metadata.name
 
 
-def is_out_of_service(node: Any | None) -> bool:
+def is_out_of_service(node: Node | None) -> bool:
     """Return whether a node is certain not to run pods: it has the taint, and its agent does not contradict."""
     return node is not None and not is_ready(node) and any(taint.key == OUT_OF_SERVICE for taint in node.spec.taints)

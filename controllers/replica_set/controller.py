@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import errors, kinds
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
@@ -20,16 +20,19 @@ from controllers.ownership.owned_objects import OwnedObjects
 from controllers.ownership.template import pod_from
 from controllers.replica_set import plan as planning
 
+if TYPE_CHECKING:
+    from controllers.ownership.kinds import ReplicaOwner
+
 
 class ReplicaSetController:
     """Manages the pods of one of the two kinds, which differ only in their selectors."""
 
     def __init__(self, manager: Manager, kind: type[ReplicaSet] | type[ReplicationController] = ReplicaSet) -> None:
         self._clock = manager.clock
-        self._client: ResourceClient[Any] = manager.api.resource(kind)
+        self._client: ResourceClient[ReplicaOwner] = manager.api.resource(kind)
         self._replica_sets = manager.informer(kind)
         self._manager = f"{kinds.of(kind).singular}-controller"
-        self._pods: OwnedObjects[Any, Pod] = OwnedObjects(manager, kind, Pod, field_manager=self._manager)
+        self._pods: OwnedObjects[ReplicaOwner, Pod] = OwnedObjects(manager, kind, Pod, field_manager=self._manager)
         manager.reconciler(kind, owns=[Pod], watches={Pod: self._pods.adopters}, workers=8)(self.reconcile)
 
     async def reconcile(self, key: Key) -> Result | None:
@@ -55,7 +58,7 @@ class ReplicaSetController:
             raise failure
         return Result(requeue_after_s=decided.look_again_s)
 
-    async def _update_status(self, replica_set: Any, failure: str, held_back: str) -> None:
+    async def _update_status(self, replica_set: ReplicaOwner, failure: str, held_back: str) -> None:
         pods = self._pods.controlled_by(replica_set)
         wanted = planning.status(replica_set, pods, failure, self._clock.now(), held_back=held_back)
         await write_status(self._client, replica_set, wanted, field_manager=self._manager, any_version=True)

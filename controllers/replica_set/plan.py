@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet, ReplicaSetStatus
 from steersman.clock import from_timestamp
@@ -16,6 +16,11 @@ from steersman.rules.nodes.failover import asks_to_wait, is_replaceable
 from controllers.ownership.creation_failure import TOO_MANY_PENDING, limit_pending, set_replica_failure
 from controllers.replica_set import replacements
 from controllers.replica_set.replacements import Surplus
+
+if TYPE_CHECKING:
+    from steersman.core.v1.replication_controller_pb2 import ReplicationControllerStatus
+
+    from controllers.ownership.kinds import ReplicaOwner
 
 # Maximum number of pods created or deleted in one round.
 BURST = 500
@@ -40,13 +45,13 @@ class ReplicaSetPlan:
     """
 
     create: int = 0
-    delete: Sequence[Any] = ()
+    delete: Sequence[Pod] = ()
     look_again_s: float | None = None
     held_back: str = ""
     replaces: Sequence[str] = ()
 
 
-def plan(replica_set: Any, pods: Sequence[Any], now: datetime) -> ReplicaSetPlan:
+def plan(replica_set: ReplicaOwner, pods: Sequence[Pod], now: datetime) -> ReplicaSetPlan:
     """Return the plan.
 
     Args:
@@ -84,7 +89,7 @@ def _present_and_absent(
     return [pod for pod in active if not is_replaceable(pod)] if absent else active, absent
 
 
-def _delay_s(pods: Sequence[Any], replicas: int, now: datetime) -> float:
+def _delay_s(pods: Sequence[Pod], replicas: int, now: datetime) -> float:
     """Return the back-off in seconds before new pods replace ones that their node rejected or evicted.
 
     One failure of each replica is a round: 1 s after the first, 2 s after the second, 4 s after the third.
@@ -99,7 +104,9 @@ def _delay_s(pods: Sequence[Any], replicas: int, now: datetime) -> float:
     return delay_s - (now - max(recent)).total_seconds()
 
 
-def status(replica_set: Any, pods: Sequence[Any], failure: str, now: datetime, *, held_back: str = "") -> Any:
+def status(
+    replica_set: ReplicaOwner, pods: Sequence[Pod], failure: str, now: datetime, *, held_back: str = ""
+) -> ReplicaSetStatus | ReplicationControllerStatus:
     """Return the observed status.
 
     Args:
@@ -111,7 +118,7 @@ def status(replica_set: Any, pods: Sequence[Any], failure: str, now: datetime, *
     """
     active, _ = _present_and_absent(replica_set, pods)
     template = replica_set.spec.template.metadata.labels
-    result = type(replica_set.status)(
+    result: Any = type(replica_set.status)(
         replicas=len(active),
         fully_labeled_replicas=sum(
             all(pod.metadata.labels.get(key) == value for key, value in template.items()) for pod in active

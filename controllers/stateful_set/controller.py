@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Any
 
 from steersman import errors
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
@@ -75,7 +74,7 @@ class StatefulSetController:
             wait_s = await self._failed.delete(stateful_set, decided.replace)
             await self._create(stateful_set, decided.create, history)
             for pod in decided.unscheduled:
-                await self._create_claims(stateful_set, pod.metadata.name)
+                await self._create_claims(stateful_set, pod)
         except errors.ApiError as error:
             failure = error
         pods = self._pods.controlled_by(stateful_set)
@@ -102,7 +101,7 @@ class StatefulSetController:
             self._recorder.event(stateful_set, "Warning", "FailedCreate", f"{error}; delete it")
             raise TerminalError(str(error)) from error
         for pod in new:
-            await self._create_claims(stateful_set, pod.metadata.name)
+            await self._create_claims(stateful_set, pod)
         try:
             await self._pods.create(stateful_set, new)
         except errors.AlreadyExists as error:
@@ -111,14 +110,14 @@ class StatefulSetController:
             )
             raise
 
-    async def _create_claims(self, stateful_set: StatefulSet, pod_name: str) -> None:
-        for claim in claims_for(stateful_set, pod_name):
+    async def _create_claims(self, stateful_set: StatefulSet, pod: Pod) -> None:
+        for claim in claims_for(stateful_set, pod.metadata.name):
             existing = self._claims.get(Key(stateful_set.metadata.namespace, claim.metadata.name))
             if existing is not None and existing.metadata.HasField("deletion_timestamp"):
                 raise errors.Conflict(f"persistentvolumeclaim/{claim.metadata.name} is being deleted")
             if existing is not None:
                 continue
-            claim.metadata.owner_references.extend(claim_owners(stateful_set, claim, None, is_scaled_down=False))
+            claim.metadata.owner_references.extend(claim_owners(stateful_set, claim, pod, is_scaled_down=False))
             try:
                 await self._api.persistentvolumeclaims.create(claim, field_manager=MANAGER)
             except errors.AlreadyExists:
@@ -128,14 +127,14 @@ class StatefulSetController:
                     stateful_set,
                     "Warning",
                     "FailedCreate",
-                    f"Error creating a claim of pod {pod_name}: {error.message}",
+                    f"Error creating a claim of pod {pod.metadata.name}: {error.message}",
                 )
                 raise
             self._recorder.event(
                 stateful_set, "Normal", "SuccessfulCreate", f"Created persistentvolumeclaim: {claim.metadata.name}"
             )
 
-    async def _set_claim_owners(self, stateful_set: StatefulSet, pods: Iterable[Any]) -> None:
+    async def _set_claim_owners(self, stateful_set: StatefulSet, pods: Iterable[Pod]) -> None:
         """Apply the retention policy before a pod is deleted, so that its claims go with it."""
         wanted = ordinals_of(stateful_set)
         for pod in pods:
@@ -150,7 +149,7 @@ class StatefulSetController:
                     claim.metadata.owner_references.extend(owners)
                     await self._api.persistentvolumeclaims.update(claim, field_manager=MANAGER)
 
-    async def _expand_claims(self, stateful_set: StatefulSet, pods: Iterable[Any]) -> None:
+    async def _expand_claims(self, stateful_set: StatefulSet, pods: Iterable[Pod]) -> None:
         """Carry a larger size of the templates to the claims. A claim that cannot grow does not stop the rollout."""
         for pod in pods:
             for template in stateful_set.spec.volume_claim_templates:
@@ -165,7 +164,7 @@ class StatefulSetController:
                     message = f"Error expanding persistentvolumeclaim {claim.metadata.name}: {error.message}"
                     self._recorder.event(stateful_set, "Warning", "FailedExpand", message)
 
-    async def _restore_labels(self, stateful_set: StatefulSet, pods: Iterable[Any]) -> None:
+    async def _restore_labels(self, stateful_set: StatefulSet, pods: Iterable[Pod]) -> None:
         """Set the labels with the identity on pods that were adopted or relabelled."""
         for pod in pods:
             labels = identity_labels(pod.metadata.name)
@@ -179,7 +178,7 @@ class StatefulSetController:
     async def _update_status(
         self,
         stateful_set: StatefulSet,
-        pods: Sequence[Any],
+        pods: Sequence[Pod],
         revisions: Revisions,
         named: tuple[ControllerRevision, ControllerRevision],
     ) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
 from steersman import quantity
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
@@ -19,7 +18,7 @@ POD_NAME_LABEL, INDEX_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubern
 DELETE = "Delete"
 
 
-def ordinal_of(stateful_set: StatefulSet, pod: Any) -> int | None:
+def ordinal_of(stateful_set: StatefulSet, pod: Pod) -> int | None:
     """Return the ordinal of a pod; None if its name is not one of this set's."""
     parent, _, ordinal = pod.metadata.name.rpartition("-")
     is_member = parent == stateful_set.metadata.name and ordinal.isdecimal() and str(int(ordinal)) == ordinal
@@ -78,7 +77,7 @@ def grown_size(template: PersistentVolumeClaim, claim: PersistentVolumeClaim) ->
 
 
 def claim_owners(
-    stateful_set: StatefulSet, claim: PersistentVolumeClaim, pod: Any, *, is_scaled_down: bool
+    stateful_set: StatefulSet, claim: PersistentVolumeClaim, pod: Pod, *, is_scaled_down: bool
 ) -> list[OwnerReference]:
     """Return the owner references of a claim by the retention policy; the garbage collector deletes it with its owner.
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.apps.v1.stateful_set_pb2 import StatefulSet, StatefulSetStatus
 from steersman.rules.conditions import FINISHED, is_available, is_ready, is_terminating, seconds_until_available
@@ -21,6 +21,9 @@ from steersman.rules.workloads.int_or_string import scaled_value
 
 from controllers.ownership.revisions import REVISION_LABEL
 from controllers.stateful_set.identity import ordinal_of, ordinals_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 PARALLEL, ON_DELETE = "Parallel", "OnDelete"
 # Maximum number of pods created in one round.
@@ -61,18 +64,18 @@ class StatefulSetPlan:
     """
 
     create: list[NewPod] = field(default_factory=list)
-    delete: list[Any] = field(default_factory=list)
-    replace: list[Any] = field(default_factory=list)
-    unscheduled: list[Any] = field(default_factory=list)
+    delete: list[Pod] = field(default_factory=list)
+    replace: list[Pod] = field(default_factory=list)
+    unscheduled: list[Pod] = field(default_factory=list)
     look_again_s: float | None = None
 
 
-def _is_outdated(pod: Any, revision: str) -> bool:
+def _is_outdated(pod: Pod, revision: str) -> bool:
     return pod.metadata.labels.get(REVISION_LABEL) != revision and not is_terminating(pod)
 
 
 class _Planner:
-    def __init__(self, stateful_set: StatefulSet, pods: Sequence[Any], revisions: Revisions, now: datetime) -> None:
+    def __init__(self, stateful_set: StatefulSet, pods: Sequence[Pod], revisions: Revisions, now: datetime) -> None:
         spec = stateful_set.spec
         self._spec = spec
         self._revisions = revisions
@@ -87,7 +90,7 @@ class _Planner:
         self._surplus = [by_ordinal[ordinal] for ordinal in sorted(by_ordinal.keys() - self._pods, reverse=True)]
         self.plan = StatefulSetPlan()
 
-    def _is_available(self, pod: Any) -> bool:
+    def _is_available(self, pod: Pod) -> bool:
         return not is_terminating(pod) and is_available(pod, self._spec.min_ready_seconds, self._now)
 
     def scale_up(self) -> bool:
@@ -115,7 +118,7 @@ class _Planner:
                 return False
         return True
 
-    def _is_abandoned(self, pod: Any) -> bool:
+    def _is_abandoned(self, pod: Pod) -> bool:
         revision = pod.metadata.labels.get(REVISION_LABEL)
         return self._is_rolling and revision not in (self._revisions.current, self._revisions.update)
 
@@ -161,7 +164,7 @@ class _Planner:
                 self.plan.delete.append(pod)
 
 
-def plan(stateful_set: StatefulSet, pods: Sequence[Any], revisions: Revisions, now: datetime) -> StatefulSetPlan:
+def plan(stateful_set: StatefulSet, pods: Sequence[Pod], revisions: Revisions, now: datetime) -> StatefulSetPlan:
     """Return the plan.
 
     Args:
@@ -180,7 +183,7 @@ def plan(stateful_set: StatefulSet, pods: Sequence[Any], revisions: Revisions, n
 
 
 def status(
-    stateful_set: StatefulSet, pods: Sequence[Any], revisions: Revisions, now: datetime
+    stateful_set: StatefulSet, pods: Sequence[Pod], revisions: Revisions, now: datetime
 ) -> tuple[StatefulSetStatus, bool]:
     """Return the observed status without the names of revisions, and whether every pod has the present template."""
     live = [pod for pod in pods if not is_terminating(pod)]

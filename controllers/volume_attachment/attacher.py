@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 import csi
 import structlog
@@ -36,7 +35,7 @@ def finalizer(driver: str) -> str:
     return f"external-attacher/{driver.replace('/', '-')}"
 
 
-def _attacher_of(attachment: Any) -> list[str]:
+def _attacher_of(attachment: VolumeAttachment) -> list[str]:
     return [attachment.spec.attacher]
 
 
@@ -152,7 +151,7 @@ class VolumeAttacher:
         log.info("volume detached", volume=name, node=attachment.spec.node_name)
 
 
-def _is_changed(old: Any, new: Any) -> bool:
+def _is_changed(old: VolumeAttachment | None, new: VolumeAttachment | None) -> bool:
     """Return whether there is something new to do. Our own error in the status must not cut the retry delay short."""
     if old is None or new is None:
         return True

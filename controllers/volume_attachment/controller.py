@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 from steersman import errors
 from steersman.controller.informer import Key
@@ -17,6 +16,7 @@ from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
 
+from controllers.objects import last_known
 from controllers.persistent_volume.provisioner import BY_VOLUME, attached_volume
 from controllers.volume_attachment import plan as planning
 from controllers.volume_attachment.plan import Attach, Detach, Mark
@@ -26,11 +26,11 @@ MANAGER = "attachdetach-controller"
 _BY_NODE = "attached node"
 
 
-def _attached_node(attachment: Any) -> list[str]:
+def _attached_node(attachment: VolumeAttachment) -> list[str]:
     return [attachment.spec.node_name]
 
 
-def needs_attaching(driver: Any | None) -> bool:
+def needs_attaching(driver: CSIDriver | None) -> bool:
     """Return whether volumes of a CSIDriver need a VolumeAttachment; without the object they do."""
     return driver is None or not driver.spec.HasField("attach_required") or driver.spec.attach_required
 
@@ -55,29 +55,29 @@ class AttachmentController:
             watches={
                 Pod: self._volumes_of_pod,
                 PersistentVolumeClaim: self._volume_of_claim,
-                VolumeAttachment: lambda old, new: [Key("", attached_volume(new if new is not None else old)[0])],
+                VolumeAttachment: lambda old, new: [Key("", attached_volume(last_known(old, new))[0])],
                 Node: self._volumes_of_node,
             },
             name="attachdetach",
             queue=WorkQueue(retry_base_s=0.05, retry_limit_s=10.0),
         )(self.reconcile)
 
-    def _volumes_of_pod(self, old: Any, new: Any) -> Iterable[Key]:
+    def _volumes_of_pod(self, old: Pod | None, new: Pod | None) -> Iterable[Key]:
         names = {name for pod in (old, new) if pod is not None for name in claims_of(pod)}
-        namespace = (new if new is not None else old).metadata.namespace
+        namespace = last_known(old, new).metadata.namespace
         for name in sorted(names):
             claim = self._claims.shared.get(Key(namespace, name))
             if claim is not None and claim.spec.volume_name:
                 yield Key("", claim.spec.volume_name)
 
     @staticmethod
-    def _volume_of_claim(old: Any, new: Any) -> Iterable[Key]:
-        claim = new if new is not None else old
+    def _volume_of_claim(old: PersistentVolumeClaim | None, new: PersistentVolumeClaim | None) -> Iterable[Key]:
+        claim = last_known(old, new)
         return [Key("", claim.spec.volume_name)] if claim.spec.volume_name else []
 
-    def _volumes_of_node(self, _old: Any, new: Any) -> Iterable[Key]:
+    def _volumes_of_node(self, old: Node | None, new: Node | None) -> Iterable[Key]:
         """Return the volumes that are attached to a changed node, and those that wait for one of them."""
-        name = new.metadata.name if new is not None else _old.metadata.name
+        name = last_known(old, new).metadata.name
         for attachment in self._attachments.shared.by_index(_BY_NODE, name):
             yield Key("", attachment.spec.source.persistent_volume_name)
 

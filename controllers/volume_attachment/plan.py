@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import condition, is_terminating
 from steersman.rules.nodes.failover import OUT_OF_SERVICE, SHARED_ACCESS_MODES
@@ -21,6 +21,12 @@ from steersman.rules.nodes.heartbeats import FAILOVER, FENCED, is_fenced
 from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 
 from controllers.pod_gc.plan import is_out_of_service
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
 
 
 @dataclass(frozen=True)
@@ -57,14 +63,16 @@ class Mark:
 class Wait:
     """Tell a pod why the volume is not attached to its node."""
 
-    pod: Any
+    pod: Pod
     message: str
 
 
 Action = Attach | Detach | Mark | Wait
 
 
-def plan(volume: Any, pods: Sequence[Any], attachments: Sequence[Any], nodes: Mapping[str, Any]) -> list[Action]:
+def plan(
+    volume: PersistentVolume, pods: Sequence[Pod], attachments: Sequence[VolumeAttachment], nodes: Mapping[str, Node]
+) -> list[Action]:
     """Return the changes for a PersistentVolume of a CSI driver whose volumes need attaching.
 
     Args:
@@ -74,7 +82,7 @@ def plan(volume: Any, pods: Sequence[Any], attachments: Sequence[Any], nodes: Ma
         nodes: the nodes of both, by name, if they exist.
     """
     source = volume.spec.persistent_volume_source.csi
-    users: dict[str, list[Any]] = {}
+    users: dict[str, list[Pod]] = {}
     for pod in sorted(pods, key=lambda pod: (pod.metadata.creation_timestamp.seconds, pod.metadata.name)):
         users.setdefault(pod.spec.node_name, []).append(pod)
     actions: list[Action] = []
@@ -100,12 +108,12 @@ def plan(volume: Any, pods: Sequence[Any], attachments: Sequence[Any], nodes: Ma
     return actions
 
 
-def is_marked(attachment: Any) -> bool:
+def is_marked(attachment: VolumeAttachment) -> bool:
     """Return whether all pods with the volume on that node were fenced."""
-    return bool(attachment.metadata.annotations.get(FAILOVER) == FENCED)
+    return attachment.metadata.annotations.get(FAILOVER) == FENCED
 
 
-def may_detach(attachment: Any, node: Any | None, volume: Any) -> bool:
+def may_detach(attachment: VolumeAttachment, node: Node | None, volume: PersistentVolume) -> bool:
     """Return whether no process of a node writes to a volume whose pods there are deleted."""
     if node is None or is_out_of_service(node):
         return True
@@ -116,12 +124,14 @@ def may_detach(attachment: Any, node: Any | None, volume: Any) -> bool:
     return _is_lost(node) and is_marked(attachment)
 
 
-def _is_lost(node: Any) -> bool:
+def _is_lost(node: Node) -> bool:
     ready = condition(node, "Ready")
     return ready is not None and ready.status == "Unknown"
 
 
-def _reason(volume: Any, others: str, attachments: Sequence[Any], nodes: Mapping[str, Any]) -> str:
+def _reason(
+    volume: PersistentVolume, others: str, attachments: Sequence[VolumeAttachment], nodes: Mapping[str, Node]
+) -> str:
     text = f'Multi-Attach error for volume "{volume.metadata.name}": it is still attached to node {others}'
     lost = [
         each.spec.node_name

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 import csi
 import grpc
@@ -12,7 +11,7 @@ from steersman import errors, quantity
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.controller.workqueue import WorkQueue
-from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
 
@@ -29,11 +28,11 @@ _RPC = csi.ControllerServiceCapability.RPC
 _INFEASIBLE = frozenset({grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.OUT_OF_RANGE, grpc.StatusCode.NOT_FOUND})
 
 
-def _is_larger(old: Any, new: Any) -> bool:
+def _is_larger(old: PersistentVolumeClaim | None, new: PersistentVolumeClaim | None) -> bool:
     """Return whether a change of a claim may start or end an expansion. Our own errors in the status do not."""
     if old is None or new is None or old.spec != new.spec or old.status.phase != new.status.phase:
         return new is not None
-    return bool(old.status.capacity != new.status.capacity)
+    return old.status.capacity != new.status.capacity
 
 
 class ExpansionController:
@@ -56,10 +55,11 @@ class ExpansionController:
         )(self.reconcile)
 
     @staticmethod
-    def _claim_of(old: Any, new: Any) -> Iterable[Key]:
+    def _claim_of(old: PersistentVolume | None, new: PersistentVolume | None) -> Iterable[Key]:
         """Return the claim of a new volume, which may be known later than the claim."""
-        is_new = old is None and new is not None and new.spec.HasField("claim_ref")
-        return [Key(new.spec.claim_ref.namespace, new.spec.claim_ref.name)] if is_new else []
+        if old is not None or new is None or not new.spec.HasField("claim_ref"):
+            return []
+        return [Key(new.spec.claim_ref.namespace, new.spec.claim_ref.name)]
 
     async def reconcile(self, key: Key) -> None:
         """Take the next step towards the requested size.
@@ -140,7 +140,7 @@ class ExpansionController:
 
         await self._api.persistentvolumes.modify(volume.metadata.name, change, field_manager=MANAGER)
 
-    async def _write(self, claim: PersistentVolumeClaim, status: Any) -> PersistentVolumeClaim:
+    async def _write(self, claim: PersistentVolumeClaim, status: PersistentVolumeClaimStatus) -> PersistentVolumeClaim:
         """Write the status of a claim; return the claim as written."""
         changed = PersistentVolumeClaim()
         changed.CopyFrom(claim)

@@ -10,11 +10,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
-from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaimStatus
+from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from steersman.rules.conditions import set_condition
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 
 STORAGE = "storage"
 RESIZING, FILE_SYSTEM_PENDING = "Resizing", "FileSystemResizePending"
@@ -39,7 +42,7 @@ class Clear:
     """Remove the marks of an expansion from the claim's status."""
 
 
-def plan(claim: Any, volume: Any) -> Expand | Clear | None:
+def plan(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Expand | Clear | None:
     """Return the next step for a bound claim; None: there is nothing to do, or it is the node's turn."""
     status = claim.status
     requested = quantity.whole(claim.spec.resources.requests[STORAGE].value)
@@ -52,13 +55,13 @@ def plan(claim: Any, volume: Any) -> Expand | Clear | None:
     return Expand(requested)
 
 
-def _copy(status: Any) -> PersistentVolumeClaimStatus:
+def _copy(status: PersistentVolumeClaimStatus) -> PersistentVolumeClaimStatus:
     changed = PersistentVolumeClaimStatus()
     changed.CopyFrom(status)
     return changed
 
 
-def started(status: Any, size: int, now: datetime) -> PersistentVolumeClaimStatus:
+def started(status: PersistentVolumeClaimStatus, size: int, now: datetime) -> PersistentVolumeClaimStatus:
     """Return a claim's status while its driver enlarges the storage."""
     changed = _copy(status)
     changed.allocated_resources[STORAGE] = quantity.show(size, binary=True)
@@ -67,7 +70,7 @@ def started(status: Any, size: int, now: datetime) -> PersistentVolumeClaimStatu
     return changed
 
 
-def waiting_for_node(status: Any, now: datetime) -> PersistentVolumeClaimStatus:
+def waiting_for_node(status: PersistentVolumeClaimStatus, now: datetime) -> PersistentVolumeClaimStatus:
     """Return a claim's status when only the file system has to grow, which the node of its pod does."""
     changed = cleared(status)
     changed.allocated_resources[STORAGE] = status.allocated_resources[STORAGE]
@@ -77,7 +80,7 @@ def waiting_for_node(status: Any, now: datetime) -> PersistentVolumeClaimStatus:
     return changed
 
 
-def infeasible(status: Any, message: str, now: datetime) -> PersistentVolumeClaimStatus:
+def infeasible(status: PersistentVolumeClaimStatus, message: str, now: datetime) -> PersistentVolumeClaimStatus:
     """Return a claim's status when the driver refuses the size. The claim may request less again."""
     changed = _copy(status)
     changed.allocated_resource_statuses[STORAGE] = INFEASIBLE
@@ -85,7 +88,7 @@ def infeasible(status: Any, message: str, now: datetime) -> PersistentVolumeClai
     return changed
 
 
-def cleared(status: Any) -> PersistentVolumeClaimStatus:
+def cleared(status: PersistentVolumeClaimStatus) -> PersistentVolumeClaimStatus:
     """Return a claim's status without marks of an expansion."""
     changed = _copy(status)
     changed.allocated_resources.clear()
@@ -100,7 +103,7 @@ def cleared(status: Any) -> PersistentVolumeClaimStatus:
     return changed
 
 
-def finished(status: Any, size: int) -> PersistentVolumeClaimStatus:
+def finished(status: PersistentVolumeClaimStatus, size: int) -> PersistentVolumeClaimStatus:
     """Return a claim's status with its new capacity."""
     changed = cleared(status)
     changed.capacity[STORAGE] = quantity.show(size, binary=True)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 from steersman import errors
 from steersman.clock import to_timestamp
@@ -20,6 +19,7 @@ from steersman.snapshot.v1.volume_snapshot_content_pb2 import VolumeSnapshotCont
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot, VolumeSnapshotStatus
 
 from controllers.csi.parameters import ParameterError
+from controllers.objects import last_known
 from controllers.volume_snapshot import plan as planning
 from controllers.volume_snapshot.plan import SNAPSHOT_FINALIZER, SnapshotError
 
@@ -45,11 +45,11 @@ class SnapshotController:
         )(self.reconcile)
 
     @staticmethod
-    def _snapshot_of(old: Any, new: Any) -> Iterable[Key]:
-        reference = (new if new is not None else old).spec.volume_snapshot_ref
+    def _snapshot_of(old: VolumeSnapshotContent | None, new: VolumeSnapshotContent | None) -> Iterable[Key]:
+        reference = last_known(old, new).spec.volume_snapshot_ref
         return [Key(reference.namespace, reference.name)]
 
-    def _without_content(self, _old: Any, _new: Any) -> Iterable[Key]:
+    def _without_content(self, _old: VolumeSnapshotClass | None, _new: VolumeSnapshotClass | None) -> Iterable[Key]:
         """Return the snapshots that may wait for a class."""
         for each in self._snapshots.shared.list():
             if not each.status.bound_volume_snapshot_content_name:

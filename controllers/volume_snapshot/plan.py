@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
@@ -16,6 +16,9 @@ from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot, VolumeSnap
 
 from controllers.csi import parameters
 from controllers.csi.driver_node import DriverNode
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 
 # The names are those of Kubernetes' snapshot controller.
 _PREFIX = "snapshot.storage.kubernetes.io"
@@ -62,7 +65,9 @@ def content_name(snapshot: VolumeSnapshot) -> str:
     return f"snapcontent-{snapshot.metadata.uid}"
 
 
-def new_content(snapshot: VolumeSnapshot, volume: Any, chosen: VolumeSnapshotClass) -> VolumeSnapshotContent:
+def new_content(
+    snapshot: VolumeSnapshot, volume: PersistentVolume, chosen: VolumeSnapshotClass
+) -> VolumeSnapshotContent:
     """Return the content for a new snapshot of a PersistentVolume.
 
     Raises:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
-from typing import Any
 
 import csi
 import structlog
@@ -37,16 +36,16 @@ _BY_DRIVER, _BY_HANDLE = "driver", "volume handle"
 UPLOAD_POLL_S = 2.0
 
 
-def _driver_of(content: Any) -> list[str]:
+def _driver_of(content: VolumeSnapshotContent) -> list[str]:
     return [content.spec.driver]
 
 
-def _handle_of(volume: Any) -> list[str]:
+def _handle_of(volume: PersistentVolume) -> list[str]:
     source = volume.spec.persistent_volume_source.csi
     return [f"{source.driver} {source.volume_handle}"] if source.driver else []
 
 
-def _is_changed(old: Any, new: Any) -> bool:
+def _is_changed(old: VolumeSnapshotContent | None, new: VolumeSnapshotContent | None) -> bool:
     """Return whether there is something new to do. Our own errors in the status must not cut the retry delay short."""
     return old is None or new is None or is_terminating(old) != is_terminating(new)
 
