@@ -25,7 +25,6 @@ from steersman.rules.conditions import condition
 from steersman.rules.owners import controller_of
 
 from controllers.disruption import plan as planning
-from controllers.objects import last_known
 
 if TYPE_CHECKING:
     from controllers.ownership.kinds import Scalable
@@ -78,7 +77,8 @@ class DisruptionController:
         """Return the budgets of a workload whose replicas have changed."""
         if old is not None and new is not None and old.spec.replicas == new.spec.replicas:
             return []
-        workload = last_known(old, new)
+        workload = new if new is not None else old
+        assert workload is not None
         labels = workload.spec.template.metadata.labels
         budgets = self._budgets.shared.by_index(BY_NAMESPACE, workload.metadata.namespace)
         return [key_of(budget) for budget in budgets if planning.covers(budget, labels)]

@@ -93,7 +93,7 @@ class NamespaceController:
         content = _Content()
 
         async def delete(kind: Kind) -> None:
-            client: ResourceClient[Message] = self._api.resource(kind)
+            client: ResourceClient[ApiObject] = self._api.resource(kind)
             try:
                 if await client.list(namespace=namespace):
                     await client.delete_collection(namespace=namespace)

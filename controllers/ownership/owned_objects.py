@@ -31,11 +31,12 @@ from controllers.ownership.expectations import Expectations
 if TYPE_CHECKING:
     from steersman.meta.v1.object_meta_pb2 import OwnerReference
 
-    from controllers.ownership.kinds import Owned, Owner
+    from controllers.ownership.kinds import Owned, Owner, Workload
 
 log = structlog.get_logger(__name__)
 
 O = TypeVar("O", bound="Owner")  # noqa: E741
+W = TypeVar("W", bound="Workload")
 M = TypeVar("M", bound="Owned")
 
 # Size of the first batch of creations. It doubles with each success, so that an exhausted quota causes only one
@@ -89,7 +90,7 @@ class OwnedObjects(Generic[O, M]):
         if old is not None and new is None:
             self._expectations.forget(old.metadata.uid)
 
-    def adopters(self, old: M | None, new: M | None) -> list[Key]:
+    def adopters(self: OwnedObjects[W, M], old: M | None, new: M | None) -> list[Key]:
         """Return the owners that may adopt a changed object."""
         if new is None or controller_of(new) is not None or is_terminating(new):
             return []
@@ -104,7 +105,9 @@ class OwnedObjects(Generic[O, M]):
         cached = self._informer.shared.by_index(BY_CONTROLLER, uid)
         return [obj for obj in self._apply(uid, cached) if _is_controlled_by(obj, uid)]
 
-    async def claim(self, owner: O, *, may_adopt: Callable[[M], bool] = lambda _obj: True) -> list[M]:
+    async def claim(
+        self: OwnedObjects[W, M], owner: W, *, may_adopt: Callable[[M], bool] = lambda _obj: True
+    ) -> list[M]:
         """Adopt and release objects; return those that the owner controls and that match. Do not change them.
 
         Raises:

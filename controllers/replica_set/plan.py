@@ -118,7 +118,7 @@ def status(
     """
     active, _ = _present_and_absent(replica_set, pods)
     template = replica_set.spec.template.metadata.labels
-    result: Any = type(replica_set.status)(
+    result = type(replica_set.status)(
         replicas=len(active),
         fully_labeled_replicas=sum(
             all(pod.metadata.labels.get(key) == value for key, value in template.items()) for pod in active
@@ -129,7 +129,8 @@ def status(
     )
     if isinstance(result, ReplicaSetStatus):
         result.terminating_replicas = sum(pod.metadata.HasField("deletion_timestamp") for pod in pods)
-    result.conditions.extend(replica_set.status.conditions)
+    conditions: Any = replica_set.status.conditions
+    result.conditions.extend(conditions)
     reason = "FailedCreate" if failure else TOO_MANY_PENDING
     set_replica_failure(result, failure or held_back, now, reason=reason)
     return result
