@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
+from google.protobuf.message import Message
 from steersman.apps.v1 import ReplicaSet
 from steersman.client import Api
 from steersman.clock import Clock
@@ -15,7 +16,10 @@ from steersman.rules.selectors import SelectorError
 
 from scheduler.core.cluster_events import ClusterEvents
 
-T = TypeVar("T")
+if TYPE_CHECKING:
+    from steersman.resource import ResourceClient
+
+T = TypeVar("T", bound=Message)
 
 
 class EventHandlers:
@@ -58,14 +62,14 @@ class EventHandlers:
             informer.on_change(handler)
             self._informers.append(informer)
 
-    def _watch(self, resource: Any, handler: Callable[[T | None, T | None, float], None]) -> Informer[Any]:
+    def _watch(self, resource: ResourceClient[T], handler: Callable[[T | None, T | None, float], None]) -> Informer[T]:
         """Add an informer whose events wake the scheduling loop."""
 
         def handle(old: T | None, new: T | None) -> None:
             handler(old, new, self._clock.monotonic())
             self._wake()
 
-        informer: Informer[Any] = Informer(resource, clock=self._clock)
+        informer: Informer[T] = Informer(resource, clock=self._clock)
         informer.on_change(handle)
         self._informers.append(informer)
         return informer

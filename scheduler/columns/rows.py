@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,8 +12,10 @@ Rows = slice | NDArray[np.intp]
 
 INITIAL_CAPACITY = 64
 
+S = TypeVar("S", bound=np.generic)
 
-def grown(column: NDArray[Any], capacity: int) -> NDArray[Any]:
+
+def grown(column: NDArray[S], capacity: int) -> NDArray[S]:
     """Return the column extended to `capacity` rows in its last dimension; new rows are zero."""
     wider = np.zeros((*column.shape[:-1], capacity), column.dtype)
     wider[..., : column.shape[-1]] = column

@@ -9,11 +9,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.core.v1 import PodSpec
 from steersman.rules.pods.pod_resources import combine
+
+if TYPE_CHECKING:
+    from steersman.messages.types import Quantity
 
 CPU, MEMORY, EPHEMERAL, PODS = "cpu", "memory", "ephemeral-storage", "pods"
 
@@ -59,7 +62,7 @@ def amount_of(resource: str, text: str) -> int:
     return quantity.milli(text) if resource == CPU else quantity.whole(text)
 
 
-def amounts_of(values: Mapping[str, Any]) -> dict[str, int]:
+def amounts_of(values: Mapping[str, Quantity]) -> dict[str, int]:
     """Parse a map of quantities into counting units. Negative amounts, which validation rejects, count as zero."""
     return {resource: max(0, amount_of(resource, value.value)) for resource, value in values.items()}
 

@@ -18,7 +18,7 @@ from scheduler.model.volumes import VolumePlan
 from scheduler.plugins.plugin import SCORE_MAX, Plugin, Scores, size
 
 Result = TypeVar("Result")
-Limit = Callable[[], AbstractContextManager[Any]]
+Limit = Callable[[], AbstractContextManager[object]]
 """Returns a context manager that ends one call with an exception when it exceeds its time limit."""
 
 # Low enough that weighted sums of raw scores cannot overflow a 64-bit column.
@@ -59,14 +59,14 @@ class CheckedPlugin(Plugin):
         self.filters, self.scores, self.normalizes = inner.filters, inner.scores, inner.normalizes
         self.requeue_on = inner.requeue_on
 
-    def _call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+    def _call(self, function: Callable[..., Result], *arguments: object) -> Result:
         try:
             with self._limit():
                 return function(*arguments)
         except Exception as error:
             raise PluginError(self.name, f"{type(error).__name__}: {error}") from error
 
-    def _numbers(self, what: str, answer: Any, length: int, *, fractions: bool = False) -> NDArray[Any]:
+    def _numbers(self, what: str, answer: object, length: int, *, fractions: bool = False) -> NDArray[Any]:
         if not isinstance(answer, np.ndarray) or answer.dtype.kind not in ("biuf" if fractions else "biu"):
             raise PluginError(self.name, f"{what} returned {type(answer).__name__}, not an array of numbers")
         if answer.shape != (length,):

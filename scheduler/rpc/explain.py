@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import grpc
 from steersman.clock import Clock, to_timestamp
@@ -23,6 +23,9 @@ from scheduler.core.results import DecisionRecord
 from scheduler.core.scheduler import Scheduler
 from scheduler.model.pod import DEFAULT_SCHEDULER, PodError, PodInfo
 from scheduler.model.reasons import Diagnosis, Reason
+
+if TYPE_CHECKING:
+    from grpcwire.server.call_context import CallContext
 
 SERVICE = "steersman.scheduler.v1.Scheduler"
 
@@ -52,11 +55,11 @@ class ExplainService:
             },
         )
 
-    async def queue(self, _request: QueueRequest, _context: Any) -> QueueStatus:
+    async def queue(self, _request: QueueRequest, _context: CallContext) -> QueueStatus:
         """Handle Queue; see scheduler.proto."""
         return QueueStatus(pods=self._state.queue.counts(), assumed=len(self._state.assumed))
 
-    async def explain(self, request: ExplainRequest, context: Any) -> ExplainResponse:
+    async def explain(self, request: ExplainRequest, context: CallContext) -> ExplainResponse:
         """Handle Explain; see scheduler.proto."""
         subject = request.WhichOneof("subject")
         if subject == "pod":

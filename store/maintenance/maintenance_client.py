@@ -6,7 +6,7 @@ import hashlib
 import threading
 from collections.abc import Generator, Iterator
 from pathlib import Path
-from typing import Any
+from typing import TypeVar
 from urllib.parse import urlsplit
 
 import grpc
@@ -39,6 +39,8 @@ from store.maintenance.alarms import describe_alarms
 from store.raft.log.fsync import DataCorrupt
 
 _OPTIONS = [("grpc.max_receive_message_length", -1)]
+M = TypeVar("M", bound=Message)
+
 TIMEOUT_S = 10.0
 STATUS_TIMEOUT_S = 3.0
 
@@ -165,7 +167,7 @@ def remove_member(member: grpc.Channel, identifier: int) -> None:
     _cluster(member, "MemberRemove", MemberRemoveRequest(ID=identifier), MemberRemoveResponse)
 
 
-def _cluster(member: grpc.Channel, method: str, request: Message, answer: Any) -> Any:
+def _cluster(member: grpc.Channel, method: str, request: Message, answer: type[M]) -> M:
     call = member.unary_unary(
         f"/etcdserverpb.Cluster/{method}", request_serializer=_serialize, response_deserializer=answer.FromString
     )

@@ -53,7 +53,7 @@ class TransferRefused(Exception):
     """The keys cannot be moved; the message says why. The store was not changed."""
 
 
-def _call(member: grpc.Channel, method: str, response: Any) -> Any:
+def _call(member: grpc.Channel, method: str, response: type[Message]) -> Any:
     def serialize(message: Message) -> bytes:
         return message.SerializeToString()
 
@@ -101,7 +101,7 @@ def _pairs(read: Any, revision: int) -> Iterator[KeyValue]:
         key = page.kvs[-1].key + b"\0"
 
 
-def _read(file: BinaryIO, size: int, digest: Any, path: Path) -> bytes:
+def _read(file: BinaryIO, size: int, digest: hashlib._Hash, path: Path) -> bytes:
     data = file.read(size)
     if len(data) < size:
         raise DataCorrupt(path, file.tell(), "the file ends too early")

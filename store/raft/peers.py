@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import grpc
@@ -17,6 +17,7 @@ from etcd.peer_pb2 import (
     IdentifyReply,
     IdentifyRequest,
     Question,
+    SnapshotChunk,
     SnapshotReply,
 )
 from google.protobuf.message import Message
@@ -304,7 +305,7 @@ class PeerNetwork(EnvelopeSender):
                 raise
             raise RequestTimeout from error
 
-    async def install_snapshot(self, member: int, chunks: Any) -> int:
+    async def install_snapshot(self, member: int, chunks: AsyncIterator[SnapshotChunk]) -> int:
         """Stream a snapshot to `member` and return the index that it then has. Raises grpc.aio.AioRpcError."""
         call = self.channel(member).stream_unary(
             f"/{SERVICE}/InstallSnapshot",

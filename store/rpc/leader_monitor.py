@@ -5,9 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import TYPE_CHECKING
 
 from store.errors import NoLeader
+
+if TYPE_CHECKING:
+    from grpcwire.server.server_call import ServerCall
 
 REQUIRE_LEADER = ("hasleader", "true")
 # Streams end after this many checks in a row without a leader. An ordinary election ends none.
@@ -25,7 +28,7 @@ class LeaderMonitor:
         self._timer: asyncio.TimerHandle | None = None
 
     @contextmanager
-    def guard(self, context: Any, on_loss: Callable[[], None]) -> Iterator[None]:
+    def guard(self, context: ServerCall, on_loss: Callable[[], None]) -> Iterator[None]:
         """Call `on_loss` if the member loses its leader during a call whose metadata requires one.
 
         Raises:

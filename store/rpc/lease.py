@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from etcd.peer_pb2 import Question
 from etcd.rpc_pb2 import (
@@ -24,6 +24,9 @@ from store.raft import proposer as kinds
 from store.raft.proposer import Proposer
 from store.replica import Replica
 from store.rpc.calls import Headers, StreamMethod, UnaryMethod
+
+if TYPE_CHECKING:
+    from grpcwire.server.server_call import ServerCall
 
 SERVICE = "etcdserverpb.Lease"
 
@@ -72,7 +75,7 @@ class LeaseServicer:
         LeaseRevokeRequest.FromString(raw)
         return self._headers.answer_result(await self._proposer.propose(kinds.LEASE_REVOKE, raw))
 
-    async def keep_alive(self, requests: AsyncIterator[bytes], context: Any) -> None:
+    async def keep_alive(self, requests: AsyncIterator[bytes], context: ServerCall) -> None:
         """Renew a lease for each request of the stream."""
         async for raw in requests:
             request = LeaseKeepAliveRequest.FromString(raw)

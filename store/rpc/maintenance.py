@@ -6,7 +6,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 from etcd.rpc_pb2 import (
     NONE,
@@ -36,6 +36,9 @@ from store.raft import proposer as kinds
 from store.raft.proposer import Proposer
 from store.replica import Replica
 from store.rpc.calls import Headers, StreamMethod, UnaryMethod
+
+if TYPE_CHECKING:
+    from grpcwire.server.server_call import ServerCall
 
 SERVICE = "etcdserverpb.Maintenance"
 # The etcd release whose protocol is served.
@@ -172,7 +175,7 @@ class MaintenanceServicer:
             )
             return self._headers.answer(response, keyspace.revision)
 
-    async def snapshot(self, requests: AsyncIterator[bytes], context: Any) -> None:
+    async def snapshot(self, requests: AsyncIterator[bytes], context: ServerCall) -> None:
         """Stream a backup, followed by its SHA-256."""
         async for raw in requests:
             SnapshotRequest.FromString(raw)

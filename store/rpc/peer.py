@@ -6,7 +6,7 @@ import asyncio
 import os
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import grpc
 import structlog
@@ -34,6 +34,9 @@ from store.raft.peers import REMOVED, SERVICE, PeerNetwork
 from store.raft.raft_proposer import RaftProposer
 from store.raft.transport import RaftTransport
 from store.rpc.calls import StreamMethod, UnaryMethod
+
+if TYPE_CHECKING:
+    from grpcwire.server.server_call import ServerCall
 
 log = structlog.get_logger(__name__)
 
@@ -86,7 +89,7 @@ class PeerServicer:
         """Return the streaming methods by name."""
         return {"Messages": self.messages, "InstallSnapshot": self.install_snapshot}
 
-    async def _check_hello(self, hello: Hello, context: Any) -> None:
+    async def _check_hello(self, hello: Hello, context: ServerCall) -> None:
         """Abort the call unless it comes from a current member of this cluster and is addressed to this member."""
         identity = self._identity
         if hello.cluster_id != identity.cluster_id or hello.destination != identity.member_id:
@@ -100,7 +103,7 @@ class PeerServicer:
         if hello.sender in self._proposer.node.configuration.removed:
             await context.abort(grpc.StatusCode.FAILED_PRECONDITION, REMOVED)
 
-    async def messages(self, requests: AsyncIterator[bytes], context: Any) -> None:
+    async def messages(self, requests: AsyncIterator[bytes], context: ServerCall) -> None:
         """Receive the messages of a member.
 
         A newer stream of the same member ends this one, so that no message arrives late or twice.
@@ -128,7 +131,7 @@ class PeerServicer:
             if self._streams.get(sender) is token:
                 del self._streams[sender]
 
-    async def install_snapshot(self, requests: AsyncIterator[bytes], context: Any) -> bytes:
+    async def install_snapshot(self, requests: AsyncIterator[bytes], context: ServerCall) -> bytes:
         """Replace the state of this member by the leader's snapshot, if that is newer."""
         async with self._installing:
             incoming = self._file.path.with_name("snapshot.incoming")

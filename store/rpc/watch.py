@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
-from typing import Any
+from typing import TYPE_CHECKING
 
 from etcd.rpc_pb2 import WatchRequest
 
@@ -15,6 +15,9 @@ from store.rpc.calls import Headers, StreamMethod
 from store.rpc.leader_monitor import LeaderMonitor
 from store.watch.hub import WatchHub
 from store.watch.stream import WatchStream
+
+if TYPE_CHECKING:
+    from grpcwire.server.server_call import ServerCall
 
 SERVICE = "etcdserverpb.Watch"
 
@@ -49,7 +52,7 @@ class WatchServicer:
         for stream in self._streams:
             stream.ready.set()
 
-    async def watch(self, requests: AsyncIterator[bytes], context: Any) -> None:
+    async def watch(self, requests: AsyncIterator[bytes], context: ServerCall) -> None:
         """Serve a stream until the client cancels it or the store stops.
 
         Raises:
@@ -68,7 +71,7 @@ class WatchServicer:
             await self._serve(stream, requests, context, leaderless)
 
     async def _serve(
-        self, stream: WatchStream, requests: AsyncIterator[bytes], context: Any, leaderless: asyncio.Event
+        self, stream: WatchStream, requests: AsyncIterator[bytes], context: ServerCall, leaderless: asyncio.Event
     ) -> None:
         self._streams.add(stream)
         taken = asyncio.Event()
