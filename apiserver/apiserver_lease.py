@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from contextlib import suppress
-from typing import Any
 
 import structlog
 from steersman._base.running_time import RunningClock, boot_time
@@ -177,7 +176,7 @@ class ApiserverLease:
         for node in [node for node, since_s in self._lost.items() if now_s - since_s > FORGET_LOST_S]:
             del self._lost[node]
 
-        async def renew(lease: Any) -> Any:
+        async def renew(lease: Lease) -> Lease:
             lease.spec.renew_time.CopyFrom(to_timestamp(self._clock.now()))
             lease.metadata.annotations[heartbeats.CONNECTED] = heartbeats.to_annotation(self._connected)
             lease.metadata.annotations[heartbeats.LOST] = heartbeats.to_annotation(self._lost)
@@ -199,7 +198,7 @@ class ApiserverLease:
         if not self._address or self._address in self._listed_addresses():
             return
 
-        async def add(endpoint_slice: Any) -> Any:
+        async def add(endpoint_slice: EndpointSlice) -> EndpointSlice:
             add_endpoint(endpoint_slice, self._address)
             return endpoint_slice
 
@@ -243,7 +242,7 @@ class ApiserverLease:
     async def _remove_endpoints(self, gone: set[str]) -> None:
         """Remove addresses from the Service `kubernetes`, but never all of them."""
 
-        async def remove(endpoint_slice: Any) -> Any:
+        async def remove(endpoint_slice: EndpointSlice) -> EndpointSlice:
             if kept := [each for each in endpoint_slice.endpoints if gone.isdisjoint(each.addresses)]:
                 del endpoint_slice.endpoints[:]
                 endpoint_slice.endpoints.extend(kept)

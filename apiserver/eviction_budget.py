@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.rules import selectors
 from steersman.rules.conditions import is_ready
 
 from apiserver import errors
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.policy.v1.pod_disruption_budget_pb2 import PodDisruptionBudget, PodDisruptionBudgetStatus
 
 # Maximum number of evictions that the disruption controller has not observed yet.
 DISRUPTED_PODS_MAX = 2000
@@ -18,12 +22,12 @@ ALWAYS_ALLOW = "AlwaysAllow"
 DISRUPTION_ALLOWED, SYNC_FAILED = "DisruptionAllowed", "SyncFailed"
 
 
-def bypasses_budget(pod: Any) -> bool:
+def bypasses_budget(pod: Pod) -> bool:
     """Return whether a pod can be evicted without a budget: pending, finished or terminating."""
     return pod.status.phase in ("Pending", "Succeeded", "Failed") or pod.metadata.HasField("deletion_timestamp")
 
 
-def find_budget(pod: Any, budgets: Iterable[Any]) -> Any | None:
+def find_budget(pod: Pod, budgets: Iterable[PodDisruptionBudget]) -> PodDisruptionBudget | None:
     """Return the budget that selects a pod; None: no budget does.
 
     Raises:
@@ -44,7 +48,7 @@ def find_budget(pod: Any, budgets: Iterable[Any]) -> Any | None:
     return found[0] if found else None
 
 
-def is_exempt_from_budget(pod: Any, budget: Any) -> bool:
+def is_exempt_from_budget(pod: Pod, budget: PodDisruptionBudget) -> bool:
     """Return whether the eviction of a pod is not counted, because the pod is not ready."""
     if is_ready(pod):
         return False
@@ -54,7 +58,7 @@ def is_exempt_from_budget(pod: Any, budget: Any) -> bool:
     return bool(status.desired_healthy > 0 and status.current_healthy >= status.desired_healthy)
 
 
-def record_eviction(budget: Any, pod_name: str, now: Timestamp) -> None:
+def record_eviction(budget: PodDisruptionBudget, pod_name: str, now: Timestamp) -> None:
     """Record the eviction of a pod in the budget's status.
 
     Raises:
@@ -77,7 +81,7 @@ def record_eviction(budget: Any, pod_name: str, now: Timestamp) -> None:
         _set_condition(status, budget.metadata.generation, now)
 
 
-def _why_none(status: Any) -> str:
+def _why_none(status: PodDisruptionBudgetStatus) -> str:
     found = next((each for each in status.conditions if each.type == DISRUPTION_ALLOWED), None)
     if found is not None and found.status == "False" and found.reason == SYNC_FAILED:
         # The other fields of the status are outdated.
@@ -85,7 +89,7 @@ def _why_none(status: Any) -> str:
     return f"it needs {status.desired_healthy} healthy pods and has {status.current_healthy}"
 
 
-def _set_condition(status: Any, generation: int, now: Timestamp) -> None:
+def _set_condition(status: PodDisruptionBudgetStatus, generation: int, now: Timestamp) -> None:
     found = next((each for each in status.conditions if each.type == DISRUPTION_ALLOWED), None)
     condition = found if found is not None else status.conditions.add(type=DISRUPTION_ALLOWED)
     if condition.status != "False":

@@ -6,6 +6,8 @@ kube-system.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steersman.rules.nodes.heartbeats import is_apiserver_lease
 from typing_extensions import override
 
@@ -13,6 +15,9 @@ from apiserver import errors
 from apiserver.admission.plugin import AdmissionPlugin, WriteAttributes
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
+
+if TYPE_CHECKING:
+    from steersman.coordination.v1.lease_pb2 import Lease
 
 _PERMISSION = Attributes("update", "nodes", subresource="status")
 
@@ -26,7 +31,7 @@ class ApiserverLeases(AdmissionPlugin):
         self._authorizer = authorizer
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Lease]) -> None:
         versions = [each for each in (write.obj, write.old) if each is not None]
         if any(map(is_apiserver_lease, versions)) and self._authorizer.decide(write.user, _PERMISSION) is None:
             why = "the lease of an apiserver needs permission to update nodes/status"

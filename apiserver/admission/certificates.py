@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.clock import Clock, from_timestamp
 from steersman.rules.validation.signers import ISSUED
@@ -14,6 +14,10 @@ from apiserver.admission.plugin import CREATE, DELETE, STATUS, AdmissionPlugin, 
 from apiserver.authn.user import MASTERS, User
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
+
+if TYPE_CHECKING:
+    from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
+    from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
 
 GROUP = "certificates.k8s.io"
 CLIENT_SIGNER = "kubernetes.io/kube-apiserver-client"
@@ -30,7 +34,7 @@ class CertificateRequests(AdmissionPlugin):
         self._authorizer = authorizer
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[CertificateSigningRequest]) -> None:
         spec = write.obj.spec
         if write.operation == CREATE:
             spec.username, spec.uid = write.user.name, write.user.uid
@@ -60,7 +64,7 @@ class PodCertificates(AdmissionPlugin):
         self._clock = clock
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         if write.kind.kind == "ClusterTrustBundle" and write.operation != DELETE and write.obj.spec.signer_name:
             check_signer(self._authorizer, write.user, "attest", write.obj.spec.signer_name)
         if write.kind.kind != "PodCertificateRequest" or write.operation != STATUS or write.old is None:
@@ -70,7 +74,7 @@ class PodCertificates(AdmissionPlugin):
         check_signer(self._authorizer, write.user, "sign", write.old.spec.signer_name)
         self._check_begin(write.obj)
 
-    def _check_begin(self, request: Any) -> None:
+    def _check_begin(self, request: PodCertificateRequest) -> None:
         if not any(condition.type == ISSUED for condition in request.status.conditions):
             return
         if abs(from_timestamp(request.status.not_before) - self._clock.now()) > SKEW_MAX:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cache
+from typing import Any
 
 from apiserver.admission.plugin import AdmissionPlugin, WriteAttributes
 from apiserver.audit.annotations import annotate
@@ -38,7 +39,7 @@ class AdmissionChain:
         """Return the plugins that see an operation on a kind."""
         return tuple(plugin for plugin in self._plugins if plugin.sees(resource, operation))
 
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         """Pass a write, or the start of a stream, through the plugins that see it. Raises as `admit` of a plugin."""
         for plugin in self._plugins_for(write.kind.qualified_plural, write.operation):
             # Decided at its turn: the first quota or policy may arrive while the write waits for a webhook.

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steersman import quantity
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from typing_extensions import override
@@ -9,6 +11,9 @@ from typing_extensions import override
 from apiserver import errors
 from apiserver.admission.plugin import UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 
 
 class ClaimResize(AdmissionPlugin):
@@ -21,7 +26,7 @@ class ClaimResize(AdmissionPlugin):
         self._classes = classes
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[PersistentVolumeClaim]) -> None:
         if write.old is None:
             return
         sizes = [each.spec.resources.requests["storage"].value for each in (write.old, write.obj)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from steersman.custom_resources.kind import readable_kind
@@ -16,6 +16,9 @@ from apiserver import errors
 from apiserver.admission.plugin import DELETE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
+
+if TYPE_CHECKING:
+    from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 
 _NAMED_MAX = 5
 
@@ -30,8 +33,9 @@ class CustomResourceDefinitions(AdmissionPlugin):
         self._registries = registries
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
-        plural = write.old.spec.names.plural if write.old is not None else ""
+    async def admit(self, write: WriteAttributes[CustomResourceDefinition]) -> None:
+        assert write.old is not None
+        plural = write.old.spec.names.plural
         if write.operation == DELETE:
             try:
                 count = await self._count(write.old)
@@ -51,7 +55,7 @@ class CustomResourceDefinitions(AdmissionPlugin):
             resource, name = write.kind.qualified_plural, write.obj.metadata.name
             raise errors.InvalidObject(resource, name, violations[:_NAMED_MAX])
 
-    async def _count(self, definition: Any) -> int:
+    async def _count(self, definition: CustomResourceDefinition) -> int:
         """Return the number of objects of a definition's kind.
 
         Raises:
@@ -65,7 +69,7 @@ class CustomResourceDefinitions(AdmissionPlugin):
         return len(cached[0]) if cached is not None else len([stored async for stored in registry.scan("")])
 
 
-def _retyped(old: Any, new: Any) -> list[tuple[str, str]]:
+def _retyped(old: CustomResourceDefinition, new: CustomResourceDefinition) -> list[tuple[str, str]]:
     """Return the fields whose type changes, each with its version."""
     files = files_of(old)
     return [

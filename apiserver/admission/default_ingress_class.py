@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steersman.networking.v1.ingress_class_pb2 import IngressClass
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.networking.v1.ingress_pb2 import Ingress
 
 IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
 OLD_CLASS = "kubernetes.io/ingress.class"
@@ -23,7 +28,7 @@ class DefaultIngressClass(AdmissionPlugin):
         self._classes = classes
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Ingress]) -> None:
         classes = [IngressClass.FromString(entry.data) for entry in self._classes.cache.entries()]
         if not classes:
             write.warnings.append(NO_CONTROLLER)

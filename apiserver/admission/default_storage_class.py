@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steersman.rules.volumes.persistent_volumes import default_class
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 
 
 class DefaultStorageClass(AdmissionPlugin):
@@ -20,7 +25,7 @@ class DefaultStorageClass(AdmissionPlugin):
         self._classes = classes
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[PersistentVolumeClaim]) -> None:
         if write.obj.spec.HasField("storage_class_name"):
             return
         chosen = default_class(StorageClass.FromString(entry.data) for entry in self._classes.cache.entries())

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
+from google.protobuf.message import Message
 from typing_extensions import override
 
 from apiserver import errors
@@ -13,6 +14,13 @@ from apiserver.authz import cover, rules
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
 from apiserver.authz.rules import RbacRule
+from apiserver.registry.system_fields import copy_of
+
+if TYPE_CHECKING:
+    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
+    from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
+    from steersman.rbac.v1.role_binding_pb2 import RoleBinding
+    from steersman.rbac.v1.role_pb2 import Role
 
 GROUP = "rbac.authorization.k8s.io"
 _ROLES = {"Role": "roles", "ClusterRole": "clusterroles"}
@@ -28,7 +36,7 @@ class Escalation(AdmissionPlugin):
         self._authorizer = authorizer
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         kind = write.kind
         if kind.group != GROUP:
             return
@@ -37,7 +45,7 @@ class Escalation(AdmissionPlugin):
         else:
             self._check_binding(write)
 
-    def _check_role(self, write: WriteAttributes) -> None:
+    def _check_role(self, write: WriteAttributes[Role | ClusterRole]) -> None:
         obj, old, namespace = write.obj, write.old, write.obj.metadata.namespace
         if old is not None and _differs_only_in_ownership(obj, old):
             return
@@ -49,7 +57,7 @@ class Escalation(AdmissionPlugin):
         # An aggregated role can grow later, by any role with the right labels.
         self._check_covered(write, [*given, *(rules.EVERYTHING if aggregated else ())], namespace)
 
-    def _check_binding(self, write: WriteAttributes) -> None:
+    def _check_binding(self, write: WriteAttributes[RoleBinding | ClusterRoleBinding]) -> None:
         obj, old, namespace = write.obj, write.old, write.obj.metadata.namespace
         if old is not None and _differs_only_in_ownership(obj, old):
             return
@@ -62,7 +70,7 @@ class Escalation(AdmissionPlugin):
             self._reject(write, f"{role.kind} {role.name!r} does not exist, so its rules cannot be checked")
         self._check_covered(write, given, namespace)
 
-    def _check_covered(self, write: WriteAttributes, given: Iterable[RbacRule], namespace: str) -> None:
+    def _check_covered(self, write: WriteAttributes[Any], given: Iterable[RbacRule], namespace: str) -> None:
         try:
             missing = cover.uncovered(given, self._authorizer.rules_for(write.user, namespace))
         except cover.RulesTooComplex:
@@ -73,24 +81,23 @@ class Escalation(AdmissionPlugin):
             self._reject(write, f"it grants permissions that the user does not have: {shown}{more}")
 
     @staticmethod
-    def _reject(write: WriteAttributes, why: str) -> NoReturn:
+    def _reject(write: WriteAttributes[Any], why: str) -> NoReturn:
         resource = f"{write.kind.qualified_plural} {write.obj.metadata.name!r}"
         raise errors.Forbidden(write.user.name, write.operation, resource, why)
 
 
-def _differs_only_in_ownership(new: Any, old: Any) -> bool:
+def _differs_only_in_ownership(new: Message, old: Message) -> bool:
     """Return whether an update changes nothing but what the garbage collector has to change.
 
     Everything else counts, labels too: they add the rules of a ClusterRole to the roles that aggregate it.
     """
-    compared = []
+    compared: list[Message] = []
     for each in (new, old):
-        copy = type(each)()
-        copy.CopyFrom(each)
+        copy: Any = copy_of(each)
         for name in ("finalizers", "owner_references", "managed_fields"):
             copy.metadata.ClearField(name)
         compared.append(copy)
-    return bool(compared[0] == compared[1])
+    return compared[0] == compared[1]
 
 
 def aggregation_selectors(role: object) -> list[object]:

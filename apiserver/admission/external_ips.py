@@ -6,12 +6,17 @@ intercept traffic to other hosts.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
+
+if TYPE_CHECKING:
+    from steersman.core.v1.service_pb2 import Service
 
 PERMISSION = ("update", "services", "externalips")
 
@@ -26,7 +31,7 @@ class ExternalIPs(AdmissionPlugin):
         self._authorizer = authorizer
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Service]) -> None:
         held = set(write.old.spec.external_ips) if write.old is not None else set()
         added = sorted(set(write.obj.spec.external_ips) - held)
         if not added:

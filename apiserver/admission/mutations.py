@@ -9,13 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Protocol
 
 from steersman.rules.validation import quantities
 from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.plugin import CONNECT, DELETE, STATUS, WRITES, AdmissionPlugin, WriteAttributes
+from apiserver.api_object import ApiObject
 from apiserver.registry import system_fields
 from apiserver.registry.registry import Registry
 from apiserver.registry.status_field import copy_status
@@ -94,7 +95,7 @@ class Mutations(AdmissionPlugin):
                 if plugin.sees(write.kind.qualified_plural, write.operation):
                     await plugin.admit(write)
 
-    async def _run(self, step: MutationStep, write: WriteAttributes) -> Any:
+    async def _run(self, step: MutationStep, write: WriteAttributes) -> ApiObject:
         """Run a step; return the object as it is afterwards."""
         before = copy_of(write.obj)
         await step.run(write)
@@ -102,7 +103,7 @@ class Mutations(AdmissionPlugin):
             self._settle(step, write, before)
         return copy_of(write.obj)
 
-    def _settle(self, step: MutationStep, write: WriteAttributes, before: Any) -> None:
+    def _settle(self, step: MutationStep, write: WriteAttributes, before: ApiObject) -> None:
         """Restore what cannot be changed, and set the defaults of what was added."""
         obj, metadata, strategy = write.obj, write.obj.metadata, self._registries[write.kind.service].strategy
         if (metadata.name, metadata.namespace) != (before.metadata.name, before.metadata.namespace):
@@ -113,7 +114,7 @@ class Mutations(AdmissionPlugin):
             kept.ClearField(name)
             getattr(kept, name).MergeFrom(getattr(metadata, name))
         metadata.CopyFrom(kept)
-        if write.operation == STATUS:
+        if write.operation == STATUS and write.old is not None:
             system_fields.restore_all_but_status(obj, before)
             strategy.prepare_status_update(obj, write.old)
         elif write.kind.has_status:

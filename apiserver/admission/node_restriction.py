@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, STATUS, AdmissionPlugin, WriteAttributes
@@ -18,7 +20,7 @@ class NodeRestriction(AdmissionPlugin):
         self._accounts = accounts
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         verb = "update the status of" if write.operation == STATUS else write.operation
         check_write(write.user, verb, write.kind.qualified_plural, write.obj, write.old)
         if write.user.node is None or write.kind.kind != "PodCertificateRequest" or write.operation != CREATE:

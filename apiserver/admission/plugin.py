@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, Protocol
+from typing import Any, ClassVar, Generic, Protocol
 
+from google.protobuf.message import Message
 from steersman.kinds import Kind
+from typing_extensions import TypeVar
 
+from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.storage.interface import ReplaceKey
 from apiserver.watchcache.cache import WatchCache
+
+M = TypeVar("M", bound=Message, default=ApiObject)
 
 CREATE, UPDATE, DELETE, STATUS, CONNECT = "create", "update", "delete", "status", "connect"
 WRITES = (CREATE, UPDATE, DELETE, STATUS)
@@ -28,7 +33,7 @@ class WriteGuard(Protocol):
 
 
 @dataclass
-class WriteAttributes:
+class WriteAttributes(Generic[M]):
     """One write on its way to the store.
 
     Attributes:
@@ -47,8 +52,8 @@ class WriteAttributes:
     kind: Kind
     operation: str
     user: User
-    obj: Any
-    old: Any | None = None
+    obj: M
+    old: M | None = None
     dry_run: bool = False
     subresource: str = ""
     warnings: list[str] = field(default_factory=list)
@@ -78,8 +83,8 @@ class AdmissionPlugin(Protocol):
         """Return whether the plugin sees an operation on a kind, given by its qualified plural."""
         return operation in self.operations and (not self.resources or resource in self.resources)
 
-    async def admit(self, write: WriteAttributes) -> None:
-        """Admit a write.
+    async def admit(self, write: WriteAttributes[Any]) -> None:
+        """Admit a write. An implementation names the messages of its `resources` in the annotation.
 
         Raises:
             ApiserverError: the write is rejected.

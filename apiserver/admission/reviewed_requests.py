@@ -32,7 +32,7 @@ def subresource_of(write: WriteAttributes) -> str:
     return "status" if write.operation == STATUS else write.subresource
 
 
-def reviewed_request(write: WriteAttributes, namespaces: Registry) -> ReviewedRequest:
+def reviewed_request(write: WriteAttributes[Any], namespaces: Registry) -> ReviewedRequest:
     """Return the request of a write."""
     of_object = write.obj if write.operation == CONNECT else write.obj.metadata
     namespace = ""
@@ -58,7 +58,7 @@ def reviewed_request(write: WriteAttributes, namespaces: Registry) -> ReviewedRe
     )
 
 
-def _namespace(namespaces: Registry, name: str) -> Any:
+def _namespace(namespaces: Registry, name: str) -> Namespace | None:
     entry = namespaces.cache.get(namespaces.key("", name))
     return Namespace.FromString(entry.data) if entry is not None else None
 

@@ -44,7 +44,7 @@ class ConversionWebhook:
         config = target.definition.spec.conversion.webhook.client_config
         for some in _portions([source.message.FromString(data) for data in objects]):
 
-            async def exchange(server: WebhookServer, some: list[Any] = some) -> list[bytes]:
+            async def exchange(server: WebhookServer, some: list[Message] = some) -> list[bytes]:
                 ask = _ask_by_grpc if server.path == METHOD else self._ask_by_json
                 converted = await ask(server, source, target, some)
                 return [_checked(old, new) for old, new in zip(some, converted, strict=True)]
@@ -60,8 +60,8 @@ class ConversionWebhook:
         return result
 
     async def _ask_by_json(
-        self, server: WebhookServer, source: CustomKind, target: CustomKind, objects: list[Any]
-    ) -> list[Any]:
+        self, server: WebhookServer, source: CustomKind, target: CustomKind, objects: list[Message]
+    ) -> list[Message]:
         uid = self._caller.new_uid()
         shown = {"apiVersion": source.api_version, "kind": source.kind}
         request = {
@@ -78,7 +78,9 @@ class ConversionWebhook:
         return await asyncio.to_thread(_all_decoded, target, body, uid, len(objects))
 
 
-async def _ask_by_grpc(server: WebhookServer, source: CustomKind, target: CustomKind, objects: list[Any]) -> list[Any]:
+async def _ask_by_grpc(
+    server: WebhookServer, source: CustomKind, target: CustomKind, objects: list[Message]
+) -> list[Message]:
     request = ConversionRequest(desired_api_version=target.api_version, objects=map(kinds.packed, objects))
     response = await server.call(request, ConversionResponse, bytes_max=_response_bytes_max(request.ByteSize()))
     _check_count(response.error, len(response.converted_objects), len(objects))
@@ -97,9 +99,9 @@ def _response_bytes_max(sent: int) -> int:
     return max(RESPONSE_BYTES_MIN, RESPONSE_RATIO_MAX * sent)
 
 
-def _portions(objects: list[Any]) -> Iterator[list[Any]]:
+def _portions(objects: list[Message]) -> Iterator[list[Message]]:
     """Yield the objects in portions of limited size."""
-    some: list[Any] = []
+    some: list[Message] = []
     size = 0
     for obj in objects:
         length = obj.ByteSize()
@@ -143,7 +145,7 @@ def _check_count(refusal: str, found: int, expected: int) -> None:
         raise InvalidAnswer(f"it returned {found} objects for {expected}")
 
 
-def _all_decoded(target: CustomKind, body: bytes, uid: str, count: int) -> list[Any]:
+def _all_decoded(target: CustomKind, body: bytes, uid: str, count: int) -> list[Message]:
     return [_decoded(target, data) for data in _converted(body, uid, count)]
 
 

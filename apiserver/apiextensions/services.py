@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from functools import cache
-from typing import Any
+from typing import Any, TypeAlias
 
 import grpc
 from google.protobuf.message import DecodeError
@@ -12,7 +12,9 @@ from grpcwire.server.method import AuthenticatedHandler
 from steersman.rules.crd_descriptors.service_names import RESERVED
 from typing_extensions import override
 
-Handler = Any
+from apiserver.rpc.context import HandlerContext
+
+Handler: TypeAlias = "grpc.RpcMethodHandler[Any, Any]"
 """A `grpc.RpcMethodHandler`, which is generic for type checkers only."""
 Methods = Callable[[], Mapping[str, Handler]]
 _UNARY = frozenset(
@@ -53,7 +55,7 @@ class CustomServices(grpc.GenericRpcHandler):
         self._services.pop(service, None)
 
     @override
-    def service(self, handler_call_details: Any) -> Handler | None:
+    def service(self, handler_call_details: grpc.HandlerCallDetails) -> Handler | None:
         service, _, method = str(handler_call_details.method).removeprefix("/").rpartition("/")
         known = self._services.get(service)
         if known is not None:
@@ -80,30 +82,30 @@ class _PendingCall:
         self._find = find
         self._service, self._method = service, method
 
-    async def _handler(self, context: Any) -> Any:
+    async def _handler(self, context: HandlerContext) -> Any:
         found = await self._find(self._service, self._method)
         if found is None:
             await context.abort(grpc.StatusCode.UNIMPLEMENTED, f"unknown method /{self._service}/{self._method}")
         return found
 
-    async def authenticate(self, context: Any) -> str:
+    async def authenticate(self, context: HandlerContext) -> str:
         """Authenticate the caller as the method does."""
         handler = await self._handler(context)
         name: str = await (handler.unary_unary or handler.unary_stream).authenticate(context)
         return name
 
-    async def _decoded(self, handler: Any, request: bytes, context: Any) -> Any:
+    async def _decoded(self, handler: Any, request: bytes, context: HandlerContext) -> Any:
         try:
             return handler.request_deserializer(request)
         except DecodeError:
             await context.abort(grpc.StatusCode.INTERNAL, "the request cannot be decoded")
 
-    async def unary(self, request: bytes, context: Any) -> Any:
+    async def unary(self, request: bytes, context: HandlerContext) -> object:
         """Serve a unary call."""
         handler = await self._handler(context)
         return await handler.unary_unary(await self._decoded(handler, request, context), context)
 
-    async def stream(self, request: bytes, context: Any) -> AsyncIterator[Any]:
+    async def stream(self, request: bytes, context: HandlerContext) -> AsyncIterator[object]:
         """Serve a watch."""
         handler = await self._handler(context)
         responses = handler.unary_stream(await self._decoded(handler, request, context), context)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from google.protobuf.message import Message
 from steersman.custom_resources.kind import CustomKind
 from steersman.errors import FieldViolation
 from steersman.messages import codec
@@ -18,6 +19,7 @@ from steersman.rules.validation.custom_resource_definition import WEBHOOK
 from typing_extensions import override
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.registry.status_field import clear_status
 from apiserver.registry.strategy import ScaleFields, StorageConversion, Strategy
 
@@ -84,7 +86,7 @@ class CustomStrategy(Strategy):
         return obj.SerializeToString()
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: ApiObject) -> None:
         spec = self.kind.definition.spec
         if len(spec.versions) == 1 or spec.conversion.strategy == WEBHOOK:
             # Otherwise, these may be the fields of another version, which a client has sent back.
@@ -92,10 +94,10 @@ class CustomStrategy(Strategy):
         self._settle(obj)
 
     @override
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: ApiObject, old: ApiObject) -> None:
         self._settle(new)
 
-    def _settle(self, obj: Any) -> None:
+    def _settle(self, obj: ApiObject) -> None:
         try:
             prune(obj, self._rules.schema)
             self._rules.set_defaults(obj)
@@ -103,26 +105,26 @@ class CustomStrategy(Strategy):
             raise errors.BadRequest("object", NOT_JSON) from None
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: ApiObject) -> None:
         obj.metadata.generation = 1
         if self.kind.has_status:
             clear_status(obj)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: ApiObject) -> list[FieldViolation]:
         if self.kind.definition.metadata.HasField("deletion_timestamp"):
             return [FieldViolation("", f"{self.kind} is being deleted: no new objects can be created")]
         return self._rules.violations(obj, None)[:VIOLATIONS_MAX]
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: ApiObject, old: ApiObject) -> list[FieldViolation]:
         found = self._rules.violations(new, old)
         # A stricter schema must not block changes of other fields, such as the removal of a finalizer.
         present = set(self._rules.violations(old, old)) if found else ()
         return [violation for violation in found if violation not in present][:VIOLATIONS_MAX]
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: ApiObject, old: ApiObject) -> list[FieldViolation]:
         return self.validate_update(new, old)
 
     @override
@@ -140,7 +142,7 @@ class CustomStrategy(Strategy):
         )
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: ApiObject, old: ApiObject) -> bool:
         """Return whether anything but the metadata and the status has changed."""
         contents = [self.kind.message(), self.kind.message()]
         for content, obj in zip(contents, (new, old), strict=True):
@@ -155,7 +157,7 @@ class CustomStrategy(Strategy):
         )
 
     @override
-    def warnings(self, obj: Any) -> list[str]:
+    def warnings(self, obj: ApiObject) -> list[str]:
         version = self.kind.version_spec
         if not version.deprecated:
             return []
@@ -174,18 +176,18 @@ class _Rules:
         self._expressions: SchemaExpressions | None = None
         self._check: Callable[[Any], list[FieldViolation]] | None = None
 
-    def set_defaults(self, obj: Any) -> None:
+    def set_defaults(self, obj: Message) -> None:
         """Set the defaults of an object."""
         if self.has_defaults:
             if self._defaults is None:
                 self._defaults = Defaults(self.kind.message, self.schema)
             self._defaults.apply(obj)
 
-    def violations(self, obj: Any, old: Any | None) -> list[FieldViolation]:
+    def violations(self, obj: ApiObject, old: ApiObject | None) -> list[FieldViolation]:
         """Return the violations of the schema; `old` is the object before an update."""
         return self._schema_violations(obj) or self._expression_violations(obj, old)
 
-    def _expression_violations(self, obj: Any, old: Any | None) -> list[FieldViolation]:
+    def _expression_violations(self, obj: ApiObject, old: ApiObject | None) -> list[FieldViolation]:
         if not self._has_expressions:
             return []
         if self._expressions is None:
@@ -194,7 +196,7 @@ class _Rules:
             self._expressions = SchemaExpressions(self.kind.message, self.schema)
         return self._expressions.check(obj, old)
 
-    def _schema_violations(self, obj: Any) -> list[FieldViolation]:
+    def _schema_violations(self, obj: ApiObject) -> list[FieldViolation]:
         if self._check is None:
             self._check = self._compile()
         content = self.kind.message()

@@ -129,7 +129,7 @@ class AuditedCall:
     effective_user: User | None
     peer: str
     user_agent: str
-    request: Any = None
+    request: object = None
     annotations: dict[str, str] = field(default_factory=dict)
 
 
@@ -142,7 +142,7 @@ class AuditLog:
         self._new_id = new_id
         self._now = now
 
-    def write(self, call: AuditedCall, stage: str, code: str, message: str, response: Any = None) -> None:
+    def write(self, call: AuditedCall, stage: str, code: str, message: str, response: object = None) -> None:
         """Write one stage of a request.
 
         Args:

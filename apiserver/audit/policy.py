@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum
 from pathlib import Path
-from typing import Any
 
 from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_file
 
@@ -149,7 +148,7 @@ _KNOWN = frozenset(
 )
 
 
-def _rule(path: Path, at: str, given: Any, omitted: frozenset[str], omit_managed_fields: bool) -> AuditRule:
+def _rule(path: Path, at: str, given: object, omitted: frozenset[str], omit_managed_fields: bool) -> AuditRule:
     if not isinstance(given, dict) or given.get("level") not in LEVELS:
         raise PolicyFileError(path, f"{at}.level must be one of {', '.join(LEVELS)}")
     unknown = sorted(set(given) - _KNOWN)
@@ -185,7 +184,7 @@ def _rule(path: Path, at: str, given: Any, omitted: frozenset[str], omit_managed
     )
 
 
-def _names(path: Path, at: str, given: Any) -> frozenset[str]:
+def _names(path: Path, at: str, given: object) -> frozenset[str]:
     if given is None:
         return frozenset()
     if not isinstance(given, list):

@@ -5,13 +5,16 @@ from __future__ import annotations
 import hmac
 import re
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import Clock
 
 from apiserver import errors
 from apiserver.authn.user import AUTHENTICATED, User
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.secret_pb2 import Secret
 
 TYPE = "bootstrap.kubernetes.io/token"
 NAMESPACE = "kube-system"
@@ -22,7 +25,7 @@ FORM = re.compile(r"([a-z0-9]{6})\.([a-z0-9]{16})")
 _EXTRA_GROUP = re.compile(r"system:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]")
 
 
-def expires(secret: Any) -> datetime | None:
+def expires(secret: Secret) -> datetime | None:
     """Return when a bootstrap token expires; None: never.
 
     Raises:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 from collections import OrderedDict
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
 
 from steersman.clock import Clock
 
@@ -143,7 +142,7 @@ class ServiceAccountTokens:
             raise errors.Unauthenticated(f"the token belongs to an earlier {what} {named.name!r}")
 
 
-def _uid(facts: Any) -> str:
+def _uid(facts: object) -> str:
     return facts if isinstance(facts, str) else str(getattr(facts, "uid", ""))
 
 

@@ -6,9 +6,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from sys import intern
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.core.v1 import Volume
+
+if TYPE_CHECKING:
+    from steersman.core.v1.container_pb2 import Container, EphemeralContainerCommon
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1.volume_pb2 import VolumeSource
 
 CONFIG_MAP, SECRET, CLAIM, ACCOUNT = "configmaps", "secrets", "persistentvolumeclaims", "serviceaccounts"
 
@@ -36,7 +41,7 @@ class PodReferences(NamedTuple):
     needs: frozenset[Reference]
 
 
-def references_of(pod: Any) -> PodReferences:
+def references_of(pod: Pod) -> PodReferences:
     """Return a pod's references; finished pods have none."""
     spec = pod.spec
     # There are many pods of each node and account.
@@ -45,7 +50,7 @@ def references_of(pod: Any) -> PodReferences:
     return PodReferences(pod.metadata.uid, node, account, needs)
 
 
-def _needs(pod: Any) -> Iterator[Reference]:
+def _needs(pod: Pod) -> Iterator[Reference]:
     spec = pod.spec
     if spec.service_account_name:
         yield ACCOUNT, spec.service_account_name
@@ -58,10 +63,10 @@ def _needs(pod: Any) -> Iterator[Reference]:
     for container in (*spec.init_containers, *spec.containers):
         yield from _of_container(container)
     for ephemeral in spec.ephemeral_containers:
-        yield from _of_container(getattr(ephemeral, "ephemeral_container_common", ephemeral))
+        yield from _of_container(ephemeral.ephemeral_container_common)
 
 
-def _of_volume(volume: Any) -> Iterable[Reference]:
+def _of_volume(volume: Volume) -> Iterable[Reference]:
     """Return the references of a volume. Most pods have the same one: that of their token."""
     data = volume.SerializeToString()
     return _of_serialized(data) if len(data) <= REMEMBERED_BYTES_MAX else _of_source(volume.volume_source)
@@ -72,7 +77,7 @@ def _of_serialized(volume: bytes) -> tuple[Reference, ...]:
     return tuple(_of_source(Volume.FromString(volume).volume_source))
 
 
-def _of_source(source: Any) -> Iterator[Reference]:
+def _of_source(source: VolumeSource) -> Iterator[Reference]:
     for descriptor, value in source.ListFields():
         if descriptor.name == "config_map":
             yield CONFIG_MAP, value.local_object_reference.name
@@ -95,7 +100,7 @@ def _of_source(source: Any) -> Iterator[Reference]:
                 yield SECRET, value.secret_name
 
 
-def _of_container(container: Any) -> Iterator[Reference]:
+def _of_container(container: Container | EphemeralContainerCommon) -> Iterator[Reference]:
     for each in container.env_from:
         if each.HasField("config_map_ref"):
             yield CONFIG_MAP, each.config_map_ref.local_object_reference.name

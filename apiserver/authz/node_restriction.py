@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from steersman.rules.pods.static_pods import MIRROR
 
 from apiserver import errors
 from apiserver.authn.user import User
-from apiserver.authz.graph import references_of
+from apiserver.authz.graph import PodReferences, references_of
+
+if TYPE_CHECKING:
+    from steersman.authentication.v1.token_request_pb2 import TokenRequestSpec
+    from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1.service_account_pb2 import ServiceAccount
 
 RESTRICTED = "node-restriction.kubernetes.io"
 # The only labels of Kubernetes' domains that a node may set on itself.
@@ -77,11 +85,11 @@ def check_write(user: User, verb: str, resource: str, obj: Any, old: Any | None)
         refuse("a node may write only the status of a claim")
 
 
-def _desired(claim: Any) -> tuple[Any, ...]:
+def _desired(claim: PersistentVolumeClaim) -> tuple[object, ...]:
     return claim.spec, claim.metadata.labels, claim.metadata.annotations
 
 
-def _forbidden_node_change(obj: Any, old: Any | None) -> str:
+def _forbidden_node_change(obj: Node, old: Node | None) -> str:
     before = old.metadata.labels if old is not None else {}
     changed = {key for key in {*before, *obj.metadata.labels} if before.get(key) != obj.metadata.labels.get(key)}
     for key in sorted(changed):
@@ -106,7 +114,7 @@ def _within(prefix: str, domains: tuple[str, ...]) -> bool:
     return any(prefix == domain or prefix.endswith(f".{domain}") for domain in domains)
 
 
-def _forbidden_in_mirror(pod: Any) -> str:
+def _forbidden_in_mirror(pod: Pod) -> str:
     """Return why a node may not create a pod: only mirrors of static pods without references are allowed."""
     if MIRROR not in pod.metadata.annotations:
         return "a node may create only mirrors of its static pods"
@@ -119,7 +127,7 @@ def _forbidden_in_mirror(pod: Any) -> str:
     return ""
 
 
-def check_token(user: User, account: str, request: Any, pod: Any | None) -> None:
+def check_token(user: User, account: str, request: TokenRequestSpec, pod: PodReferences | None) -> None:
     """Check a token request by a node: the token must be bound to a pod on the node. Requests of other users pass.
 
     Args:
@@ -149,7 +157,9 @@ def check_token(user: User, account: str, request: Any, pod: Any | None) -> None
         refuse(f"the pod runs as {pod.account!r}")
 
 
-def check_pod_certificate(user: User, request: Any, pod: Any, node: Any, account: Any) -> None:
+def check_pod_certificate(
+    user: User, request: PodCertificateRequest, pod: Pod, node: Node, account: ServiceAccount
+) -> None:
     """Check a node's request for a certificate: it is for a pod on the node, and names its identity as it is.
 
     Args:

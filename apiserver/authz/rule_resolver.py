@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
+from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
 from steersman.rules.selectors import Selector, SelectorError, of_message
 
 from apiserver.authn.user import User
 from apiserver.authz import rules
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.rules import RbacRule
+
+if TYPE_CHECKING:
+    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
+    from steersman.rbac.v1.role_binding_pb2 import RoleBinding
+    from steersman.rbac.v1.role_pb2 import Role
+    from steersman.rbac.v1.rule_pb2 import Subject
 
 DECISIONS_MAX = 16384
 SERVICE_ACCOUNT = "system:serviceaccount:"
@@ -49,7 +56,7 @@ def subject_of_group(name: str) -> str:
     return f"group {name}"
 
 
-def _subject(message: Any, namespace: str) -> str:
+def _subject(message: Subject, namespace: str) -> str:
     if message.kind == "Group":
         return subject_of_group(message.name)
     if message.kind == "ServiceAccount":
@@ -70,19 +77,19 @@ class RuleResolver:
         self._bindings: dict[Key, _Binding] = {}
         self._by_subject: dict[str, set[Key]] = {}
         self._rules: dict[tuple[str, tuple[str, ...], str], tuple[tuple[RbacRule, str], ...]] = {}
-        self._decisions: dict[tuple[Any, ...], str | None] = {}
+        self._decisions: dict[tuple[Hashable, ...], str | None] = {}
         self.on_change: Callable[[], None] = lambda: None
 
     # --- updates ----------------------------------------------------------------------------------------------------
 
-    def put_role(self, namespace: str, name: str, message: Any | None) -> None:
+    def put_role(self, namespace: str, name: str, message: Role | ClusterRole | None) -> None:
         """Update a Role, or a ClusterRole with the namespace ""; None: it was deleted."""
         self._invalidate()
         if message is None:
             self._roles.pop((namespace, name), None)
             return
         selectors: list[Selector] = []
-        if not namespace and message.HasField("aggregation_rule"):
+        if isinstance(message, ClusterRole):
             for each in message.aggregation_rule.cluster_role_selectors:
                 try:
                     selectors.append(of_message(each))
@@ -91,7 +98,7 @@ class RuleResolver:
         made = tuple(rules.rule_of_message(rule) for rule in message.rules)
         self._roles[(namespace, name)] = _Role(made, dict(message.metadata.labels), tuple(selectors))
 
-    def put_binding(self, namespace: str, name: str, message: Any | None) -> None:
+    def put_binding(self, namespace: str, name: str, message: RoleBinding | ClusterRoleBinding | None) -> None:
         """Update a RoleBinding, or a ClusterRoleBinding with the namespace ""; None: it was deleted."""
         self._invalidate()
         key = (namespace, name)

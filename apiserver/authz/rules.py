@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import heapq
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from apiserver.authz.attributes import Attributes
+
+if TYPE_CHECKING:
+    from steersman.rbac.v1.rule_pb2 import PolicyRule
 
 ALL = "*"
 # Maximum number of values of a list in messages.
@@ -69,7 +72,7 @@ EVERYTHING = (
 )
 
 
-def rule_of_message(message: Any) -> RbacRule:
+def rule_of_message(message: PolicyRule) -> RbacRule:
     """Convert a PolicyRule."""
     return RbacRule(
         frozenset(message.verbs),

@@ -9,6 +9,7 @@ from typing import Any
 
 import jsonpatch
 import jsonpointer
+from google.protobuf.message import Message
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.errors import FieldViolation
 from steersman.kinds import Kind
@@ -56,7 +57,7 @@ def parse(patch: bytes, warn: Callable[[str], None], field: str = "patch") -> An
     return document
 
 
-def _check_depth(document: Any, field: str) -> None:
+def _check_depth(document: object, field: str) -> None:
     """Limit the depth, because patches are applied recursively. No kind is nearly as deep."""
     level, depth = [document], 0
     while level:
@@ -72,7 +73,7 @@ def _check_depth(document: Any, field: str) -> None:
         ]
 
 
-def expected_version(document: Any) -> str:
+def expected_version(document: object) -> str:
     """Return the resource version that a patch requires; empty: any."""
     metadata = document.get("metadata") if isinstance(document, dict) else None
     version = metadata.get("resourceVersion") if isinstance(metadata, dict) else None
@@ -119,14 +120,16 @@ async def apply_patch(
     return decode_result(type(old), after, old.metadata.name, None if strict else warn)
 
 
-def type_of(message: type[Any], kind: Kind) -> dict[str, str]:
+def type_of(message: type[Message], kind: Kind) -> dict[str, str]:
     """Return `apiVersion` and `kind` of a kind's objects, or of their Scale."""
     if message is Scale:
         return {"apiVersion": "autoscaling/v1", "kind": "Scale"}
     return {"apiVersion": kind.api_version, "kind": kind.kind}
 
 
-def decode_result(message: type[Any], data: Any, name: str, warn: Callable[[str], None] | None = lambda _: None) -> Any:
+def decode_result(
+    message: type[Message], data: Any, name: str, warn: Callable[[str], None] | None = lambda _: None
+) -> Any:
     """Convert the JSON form of the object `name` to a message.
 
     Raises:
@@ -139,7 +142,7 @@ def decode_result(message: type[Any], data: Any, name: str, warn: Callable[[str]
         raise errors.InvalidObject(message.DESCRIPTOR.name, name, violations) from error
 
 
-async def _json_patch(before: Any, document: Any, pause: Callable[[], Awaitable[None]]) -> Any:
+async def _json_patch(before: Any, document: object, pause: Callable[[], Awaitable[None]]) -> Any:
     if not isinstance(document, list):
         raise errors.BadRequest("patch", f"a JSON patch is a list of operations, got {codec.describe(document)}")
     if len(document) > OPERATIONS_MAX:
@@ -163,7 +166,7 @@ async def _json_patch(before: Any, document: Any, pause: Callable[[], Awaitable[
         raise errors.BadRequest("patch", f"cannot be applied: {error}") from error
 
 
-def _tests_absence(operation: Any, document: Any) -> bool:
+def _tests_absence(operation: object, document: object) -> bool:
     """Return whether an operation tests an absent field for null, which holds in Kubernetes."""
     if not isinstance(operation, dict) or operation.get("op") != "test" or operation.get("value", False) is not None:
         return False

@@ -12,19 +12,22 @@ the option `merge_list` merge as sets, and other lists are replaced. Directives:
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.messages import codec
 
 from apiserver import errors
 from apiserver.apply import list_order
 
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor
+
 _DELETED = object()
 _PATCH, _RETAIN = "$patch", "$retainKeys"
 _DELETE_FROM, _ORDER = "$deleteFromPrimitiveList/", "$setElementOrder/"
 
 
-def merge_strategically(before: dict[str, Any], patch: dict[str, Any], descriptor: Any) -> dict[str, Any]:
+def merge_strategically(before: dict[str, Any], patch: dict[str, Any], descriptor: Descriptor | None) -> dict[str, Any]:
     """Return the mapping with a patch applied; `descriptor` is the message type of both.
 
     Raises:
@@ -79,17 +82,17 @@ def _as_list(name: str, value: Any) -> list[Any]:
     return value
 
 
-def _merge_key(descriptor: Any, name: str) -> str:
+def _merge_key(descriptor: Descriptor | None, name: str) -> str:
     found = codec.field_named(descriptor, name) if descriptor is not None else None
     return codec.semantics(found[1]).merge_key if found is not None else ""
 
 
-def _is_merged(descriptor: Any, name: str) -> bool:
+def _is_merged(descriptor: Descriptor | None, name: str) -> bool:
     found = codec.field_named(descriptor, name) if descriptor is not None else None
     return found is not None and bool(codec.semantics(found[1]).merge_key or codec.semantics(found[1]).merge_list)
 
 
-def _merge_value(name: str, before: Any, value: Any, descriptor: Any) -> Any:
+def _merge_value(name: str, before: Any, value: Any, descriptor: Descriptor | None) -> Any:
     found = codec.field_named(descriptor, name) if descriptor is not None else None
     field = found[1] if found is not None else None
     inner = field.message_type if field is not None and not codec.is_map(field) else None
@@ -110,7 +113,7 @@ def _merge_value(name: str, before: Any, value: Any, descriptor: Any) -> Any:
     return value
 
 
-def _merge_elements(name: str, before: list[Any], patch: list[Any], key: str, inner: Any) -> list[Any]:
+def _merge_elements(name: str, before: list[Any], patch: list[Any], key: str, inner: Descriptor | None) -> list[Any]:
     after: list[Any] = list(before)
     indexes: dict[Any, list[int]] = {}
     for index, known in enumerate(after):

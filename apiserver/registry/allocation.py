@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import ipaddress
 import random
-from typing import Any
 
 from steersman.rules.services.ip_families import family_of
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.config import ServiceRange
 from apiserver.registry.strategy import AllocationRequest
 from apiserver.storage.interface import CreateKey, Storage
@@ -43,7 +43,7 @@ class Allocator:
         self._ports = range(ranges.node_port_low, ranges.node_port_high + 1)
         self._source = source
 
-    async def assign(self, obj: Any, requests: list[AllocationRequest], owner: str) -> list[CreateKey]:
+    async def assign(self, obj: ApiObject, requests: list[AllocationRequest], owner: str) -> list[CreateKey]:
         """Write free values into the object where it requests any; return the reservations to create with the write.
 
         Raises:

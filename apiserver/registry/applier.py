@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from steersman.messages import codec
 from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.rules.crd_schema import paths
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.apply import fieldset, managers, manifest
 from apiserver.apply.fields import difference, fields_of
 from apiserver.apply.fieldset import Field, FieldSet
@@ -134,13 +134,13 @@ class _Application:
         owned = fields_of(self.fields, self.steps.tracker.schema)
         self._owned = owned | {WHOLE_OBJECT} if self._is_declarative else owned
 
-    def new(self) -> Any:
+    def new(self) -> ApiObject:
         """Return the object to create."""
-        obj = decode_result(self.steps.kind.message, self.fields, self.request.name)
+        obj: ApiObject = decode_result(self.steps.kind.message, self.fields, self.request.name)
         obj.metadata.name, obj.metadata.namespace = self.request.name, self.request.namespace
         return obj
 
-    async def change(self, obj: Any) -> Any:
+    async def change(self, obj: ApiObject) -> ApiObject:
         """Return a copy of the stored object with the manifest applied."""
         tracker, metadata = self.steps.tracker, obj.metadata
         was_applied = any(entry.operation == APPLY for entry in metadata.managed_fields)
@@ -154,13 +154,13 @@ class _Application:
         metadata.ClearField("managed_fields")
         kept = without_dropped(codec.encode(obj), tracker.schema, last=last, applied=self._owned, protected=protected)
         result = merged(kept, self.fields, tracker.schema, declarative=self._is_declarative)
-        new = decode_result(type(obj), result, self.request.name)
+        new: ApiObject = decode_result(type(obj), result, self.request.name)
         new.metadata.managed_fields.extend(entries)
         if autoscaled:
             paths.set_at(autoscaled, new, paths.value_at(autoscaled, obj))
         return new
 
-    async def _autoscaled_replicas(self, obj: Any, last: FieldSet) -> tuple[str, ...]:
+    async def _autoscaled_replicas(self, obj: ApiObject, last: FieldSet) -> tuple[str, ...]:
         """Return the path of the replicas if an autoscaler controls them and the manifest would change them."""
         self.warnings = []
         scale = self.steps.strategy.scale_fields(obj.DESCRIPTOR) if self._is_declarative else None
@@ -180,7 +180,7 @@ class _Application:
             ]
         return scale.spec if autoscaler else ()
 
-    def record(self, new: Any, old: Any | None) -> None:
+    def record(self, new: ApiObject, old: ApiObject | None) -> None:
         """Record the apply in the new object.
 
         Raises:

@@ -9,6 +9,7 @@ from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, WriteAttributes, WriteGuard
+from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry import allocation, system_fields
 from apiserver.registry.field_tracker import Recorder
@@ -50,7 +51,7 @@ class ObjectCreator:
                     raise
         raise AssertionError("unreachable")
 
-    async def create_named(self, user: User, obj: Any, options: WriteOptions, record: Recorder) -> WriteResult:
+    async def create_named(self, user: User, obj: ApiObject, options: WriteOptions, record: Recorder) -> WriteResult:
         """Store a new object under its name; raises as `create`."""
         steps, strategy = self._steps, self._steps.strategy
         if obj.metadata.resource_version:
@@ -75,13 +76,13 @@ class ObjectCreator:
                     raise steps.already_exists(obj, error.key) from error
         raise AssertionError("unreachable")
 
-    def _requests(self, obj: Any, key: str) -> bool:
+    def _requests(self, obj: ApiObject, key: str) -> bool:
         """Return whether the object itself asks for the value that a key reserves."""
         needed = self._steps.strategy.needed_allocations(obj, None)
         return any(each.value and allocation.allocation_key(each.range, each.value) == key for each in needed)
 
     async def _store(
-        self, user: User, obj: Any, options: WriteOptions, warnings: list[str], guard: WriteGuard | None
+        self, user: User, obj: ApiObject, options: WriteOptions, warnings: list[str], guard: WriteGuard | None
     ) -> WriteResult:
         steps, metadata = self._steps, obj.metadata
         reservations = await steps.allocate(obj, None)

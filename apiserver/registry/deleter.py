@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from google.protobuf.message import Message
 from steersman.core.v1 import Pod
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
@@ -11,6 +12,7 @@ from steersman.rules.conditions import is_terminating
 
 from apiserver import errors
 from apiserver.admission.plugin import DELETE, WriteAttributes
+from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry import finalization
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps
@@ -62,11 +64,11 @@ class ObjectDeleter:
         self._record(user, obj)
         return WriteResult(marked, revision, write.warnings)
 
-    def _record(self, user: User, obj: Any) -> None:
+    def _record(self, user: User, obj: Message) -> None:
         if isinstance(obj, Pod) and not is_terminating(obj):
             self._steps.deps.deletions.record(user, obj, self._steps.now())
 
-    def check_preconditions(self, obj: Any, revision: int, options: DeleteOptions) -> None:
+    def check_preconditions(self, obj: ApiObject, revision: int, options: DeleteOptions) -> None:
         """Check that an object has the uid and the resource version that the options require.
 
         Raises:

@@ -12,6 +12,7 @@ from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.apply import managers, schema
 from apiserver.apply.fields import difference, fields_of, parts_of
 from apiserver.apply.fieldset import FieldSet
@@ -21,7 +22,7 @@ from apiserver.registry.spec_cache import SpecCache
 
 MANAGER_LENGTH_MAX = 128
 
-Recorder = Callable[[Any, Any], None]
+Recorder = Callable[[ApiObject, Any], None]
 """Records a write in the new object, which has its defaults. The second is the stored one; None for a create."""
 
 
@@ -46,13 +47,15 @@ class FieldTracker:
         manager = manager or user.name[:MANAGER_LENGTH_MAX]
         return Writer(manager, operation, subresource, self._kind.api_version, self._now())
 
-    def for_create(self, user: User, options: WriteOptions, sent: Any) -> Recorder:
+    def for_create(self, user: User, options: WriteOptions, sent: ApiObject) -> Recorder:
         """Return the recorder of a create."""
         writer = self.writer(user, options, APPLY if options.declarative else UPDATE)
         declared = self.desired_fields(sent) | {WHOLE_OBJECT} if options.declarative else None
         return lambda new, _: managers.add_entry(new.metadata, writer, declared or self.desired_fields(new))
 
-    def for_update(self, user: User, options: WriteOptions, subresource: str, sent: Any, old: Any) -> Recorder:
+    def for_update(
+        self, user: User, options: WriteOptions, subresource: str, sent: ApiObject, old: ApiObject
+    ) -> Recorder:
         """Return the recorder of an update or a patch, which made `sent` from `old`."""
         if not options.declarative or subresource:
             updater = self.writer(user, options, UPDATE, subresource)
@@ -60,14 +63,14 @@ class FieldTracker:
         applier = self.writer(user, options, APPLY)
         declared = difference(old, sent, self.schema).written & self.desired_fields(sent) | {WHOLE_OBJECT}
 
-        def record(new: Any, old: Any) -> None:
+        def record(new: ApiObject, old: ApiObject) -> None:
             change = difference(old, new, self.schema)
             fields = managers.own_fields(new.metadata, applier) | declared
             managers.record_apply(new.metadata, applier, fields, change.written | change.removed)
 
         return record
 
-    def desired_fields(self, obj: Any) -> FieldSet:
+    def desired_fields(self, obj: ApiObject) -> FieldSet:
         """Return the fields of an object without its status."""
         fields: FieldSet = frozenset()
         for key, (value, part) in (parts_of(obj, self.schema) or {}).items():
@@ -78,7 +81,7 @@ class FieldTracker:
         return fields
 
 
-def settle_entries(new: Any, old: Any) -> None:
+def settle_entries(new: ApiObject, old: ApiObject) -> None:
     """Keep the `managedFields` that a client has sent with an update if they are valid, and the stored ones otherwise.
 
     An empty list keeps the stored entries, because many clients do not know the field. One empty entry removes them.

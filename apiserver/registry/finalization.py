@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.meta.v1.options_pb2 import DeleteOptions
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.registry.strategy import Strategy
 from apiserver.registry.system_fields import copy_of
+
+if TYPE_CHECKING:
+    from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 # The last second that a protobuf timestamp can represent.
 TIMESTAMP_MAX = 253402300799
@@ -17,7 +21,7 @@ ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
 _FINALIZERS = {"Orphan": ORPHAN, "Foreground": FOREGROUND, "Background": ""}
 
 
-def mark_for_deletion(obj: Any, options: DeleteOptions, strategy: Strategy, now: Timestamp) -> Any:
+def mark_for_deletion(obj: ApiObject, options: DeleteOptions, strategy: Strategy, now: Timestamp) -> ApiObject:
     """Return the object with its deletion timestamp, grace period and propagation finalizers.
 
     A later delete can shorten the grace period, never extend it.
@@ -41,7 +45,7 @@ def mark_for_deletion(obj: Any, options: DeleteOptions, strategy: Strategy, now:
     return marked
 
 
-def _set_propagation(metadata: Any, options: DeleteOptions, default: str) -> None:
+def _set_propagation(metadata: ObjectMeta, options: DeleteOptions, default: str) -> None:
     """Record the propagation policy as a finalizer, which the garbage collector acts on.
 
     The policy of this request wins over one recorded earlier, and that one over the kind's default.
@@ -62,7 +66,7 @@ def _set_propagation(metadata: Any, options: DeleteOptions, default: str) -> Non
     metadata.finalizers.extend(finalizers)
 
 
-def can_be_removed(obj: Any) -> bool:
+def can_be_removed(obj: ApiObject) -> bool:
     """Return whether an object is marked for deletion, and neither a grace period nor a finalizer holds it."""
     metadata = obj.metadata
     return (

@@ -10,6 +10,7 @@ from typing import Any
 from steersman.kinds import Kind
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.registry.strategy import Strategy
 from apiserver.storage.conversion import unreadable_reason
 from apiserver.storage.encryption import is_encrypted
@@ -46,7 +47,7 @@ class ObjectReader:
         self._storage = storage
         self._prefix = prefix
         self._reads_in_flight = 0
-        self.field_paths: dict[str, Callable[[Any], str]] = {
+        self.field_paths: dict[str, Callable[[ApiObject], str]] = {
             "metadata.name": lambda obj: str(obj.metadata.name),
             "metadata.namespace": lambda obj: str(obj.metadata.namespace),
             **strategy.fields,

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar
+from typing import Generic, TypeVar
+
+from google.protobuf.message import Message
 
 T = TypeVar("T")
 
@@ -17,7 +19,7 @@ class SpecCache(Generic[T]):
     def __init__(self) -> None:
         self._known: dict[bytes, T] = {}
 
-    def get(self, spec: Any, make: Callable[[], T]) -> T:
+    def get(self, spec: Message, make: Callable[[], T]) -> T:
         """Return the result for a spec, made now if it is not known. Callers must not change it."""
         given = spec.SerializeToString()
         known = self._known.get(given)

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from google.protobuf.message import Message
 from steersman.messages import codec
 
 _NAME = "status"
 
 
-def _preserved(obj: Any) -> Any:
+def _preserved(obj: Message) -> Any:
     """Return the map with the unknown fields of an object; an empty one if it keeps none."""
     fields = (field for field in obj.DESCRIPTOR.fields if codec.semantics(field).other_fields)
     return next((getattr(obj, field.name) for field in fields), {})

@@ -14,10 +14,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from operator import attrgetter
+from typing import Any, ClassVar, Generic
 
+from google.protobuf.message import Message
 from steersman.errors import FieldViolation
 from steersman.rules.services.ip_families import IPV4
+from typing_extensions import TypeVar
+
+from apiserver.api_object import ApiObject
+
+M = TypeVar("M", bound=Message, default=ApiObject)
+
+_SPEC_OF = attrgetter("spec")
 
 
 @dataclass(frozen=True)
@@ -47,7 +56,7 @@ class StorageConversion:
         to_stored: converts back.
     """
 
-    stored: type[Any] | None
+    stored: type[Message] | None
     from_stored: Callable[[bytes], bytes]
     to_stored: Callable[[bytes], bytes]
 
@@ -67,14 +76,14 @@ class ScaleFields:
     selector: tuple[str, ...] = ()
 
 
-class Strategy:
-    """The rules of one kind. Objects are messages of that kind.
+class Strategy(Generic[M]):
+    """The rules of one kind. `M` is its message; without one, the kind is known at run time only.
 
     Attributes:
         families: IP families of the cluster, the default one first.
     """
 
-    message: ClassVar[type[Any]]
+    message: type[M]
     """Message class of the kind."""
 
     fields: ClassVar[Mapping[str, Callable[[Any], str]]] = {}
@@ -104,11 +113,11 @@ class Strategy:
     def __init__(self, families: Sequence[str] = (IPV4,)) -> None:
         self.families = families
 
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: M) -> object:
         """Return what the apiserver itself needs of an object. It is kept in the watch cache."""
         return None
 
-    def default(self, obj: Any) -> None:
+    def default(self, obj: M) -> None:
         """Set Kubernetes' defaults. Idempotent: stored objects of other builds get them on every read."""
 
     @property
@@ -121,30 +130,30 @@ class Strategy:
         """Whether `default` applies to objects that another build stored (`read_defaults.py`)."""
         return type(self).default is not Strategy.default
 
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: M) -> None:
         """Clear or set the fields that a client cannot choose in a new object."""
         if "status" in obj.DESCRIPTOR.fields_by_name:
             obj.ClearField("status")
 
-    def prepare_update(self, new: Any, old: Any) -> None:
+    def prepare_update(self, new: M, old: M) -> None:
         """Restore the fields that an update cannot change; metadata and status are restored already."""
 
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: M, old: M) -> None:
         """Restore the fields that a status update cannot change; the spec is restored already."""
 
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: M) -> list[FieldViolation]:
         """Return the violations of an object, without those of its metadata."""
         return []
 
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: M) -> list[FieldViolation]:
         """Return the violations that matter in a new object only."""
         return []
 
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: M, old: M) -> list[FieldViolation]:
         """Return the violations of an update, such as changes of immutable fields."""
         return []
 
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: M, old: M) -> list[FieldViolation]:
         """Return the violations of a status update."""
         return []
 
@@ -154,7 +163,7 @@ class Strategy:
 
         return subdomain("metadata.name", name)
 
-    def warnings(self, obj: Any) -> list[str]:
+    def warnings(self, obj: M) -> list[str]:
         """Return warnings for the client, such as fields that are stored but have no effect."""
         return []
 
@@ -166,20 +175,20 @@ class Strategy:
                 return None
         return ScaleFields()
 
-    def grace_period_s(self, obj: Any, requested_s: int | None) -> int:
+    def grace_period_s(self, obj: M, requested_s: int | None) -> int:
         """Return the seconds between a delete and the removal of the object; 0: remove at once."""
         return 0
 
-    def needed_allocations(self, obj: Any, old: Any | None) -> list[AllocationRequest]:
+    def needed_allocations(self, obj: M, old: M | None) -> list[AllocationRequest]:
         """Return the cluster IPs and node ports that the object needs and does not hold yet."""
         return []
 
-    def held_allocations(self, obj: Any) -> list[tuple[str, str]]:
+    def held_allocations(self, obj: M) -> list[tuple[str, str]]:
         """Return (range, value) of every cluster IP and node port that the object holds."""
         return []
 
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: M, old: M) -> bool:
         """Return whether an update increases `metadata.generation`: whether it changes the desired state."""
         if "spec" not in new.DESCRIPTOR.fields_by_name:
             return False
-        return bool(new.spec != old.spec)
+        return bool(_SPEC_OF(new) != _SPEC_OF(old))

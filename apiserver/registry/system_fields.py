@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TypeVar
 
+from google.protobuf.message import Message
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
+from apiserver.api_object import ApiObject
 from apiserver.registry.status_field import copy_status, status_of
 
+M = TypeVar("M", bound=Message)
 
-def copy_of(message: Any) -> Any:
+
+def copy_of(message: M) -> M:
     """Return a copy of a message."""
     copy = type(message)()
     copy.CopyFrom(message)
     return copy
 
 
-def set_on_create(obj: Any, *, uid: str, now: Timestamp) -> None:
+def set_on_create(obj: ApiObject, *, uid: str, now: Timestamp) -> None:
     """Set the identity and times of a new object, and drop the values that a client sent for them."""
     metadata = obj.metadata
     for name in ("deletion_timestamp", "deletion_grace_period_seconds", "self_link", "managed_fields"):
@@ -35,7 +39,7 @@ def copy_maps(metadata: ObjectMeta, source: ObjectMeta, names: Iterable[str]) ->
         getattr(metadata, name).MergeFrom(getattr(source, name))
 
 
-def restore_all_but_status(new: Any, old: Any, kept_maps: Iterable[str] = ()) -> None:
+def restore_all_but_status(new: ApiObject, old: ApiObject, kept_maps: Iterable[str] = ()) -> None:
     """Restore everything except the status and the named maps of the metadata, for an update of the status."""
     sent = copy_of(new)
     new.CopyFrom(old)
@@ -45,7 +49,7 @@ def restore_all_but_status(new: Any, old: Any, kept_maps: Iterable[str] = ()) ->
         copy_maps(new.metadata, sent.metadata, kept_maps)
 
 
-def restore_on_update(new: Any, old: Any, *, has_status: bool) -> None:
+def restore_on_update(new: ApiObject, old: ApiObject, *, has_status: bool) -> None:
     """Restore what an update cannot change in `new`: identity, times and the status."""
     metadata = new.metadata
     for name in ("creation_timestamp", "deletion_timestamp"):

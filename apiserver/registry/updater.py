@@ -13,6 +13,7 @@ from steersman.rules.validation import meta, quantities
 
 from apiserver import errors
 from apiserver.admission.plugin import STATUS, UPDATE, WriteAttributes, WriteGuard
+from apiserver.api_object import ApiObject
 from apiserver.apply import managers
 from apiserver.authn.user import User
 from apiserver.registry import finalization, system_fields
@@ -60,7 +61,7 @@ class ObjectUpdater:
         self._steps = steps
         self._log = log.bind()
 
-    async def update(self, user: User, obj: Any, options: WriteOptions) -> WriteResult:
+    async def update(self, user: User, obj: ApiObject, options: WriteOptions) -> WriteResult:
         """Replace an object, except for its status.
 
         Raises:
@@ -69,7 +70,7 @@ class ObjectUpdater:
             InvalidObject: the object violates the rules of its kind, or changes an immutable field.
         """
 
-        async def change(old: Any) -> Any:
+        async def change(old: ApiObject) -> ApiObject:
             new = copy_of(obj)
             if not new.metadata.uid:
                 new.metadata.uid = old.metadata.uid
@@ -80,12 +81,12 @@ class ObjectUpdater:
 
         return await self.modify_matching(user, obj, change, options, SPEC_UPDATE)
 
-    async def update_status(self, user: User, obj: Any, options: WriteOptions) -> WriteResult:
+    async def update_status(self, user: User, obj: ApiObject, options: WriteOptions) -> WriteResult:
         """Replace an object's status, and the metadata that its kind writes with it; raises as `update`."""
         # Clients may send a name and a status alone, which must not remove labels.
         was_read = obj.metadata.resource_version and obj.metadata.HasField("creation_timestamp")
 
-        async def change(new: Any) -> Any:
+        async def change(new: ApiObject) -> ApiObject:
             copy_status(new, obj)
             if was_read:
                 system_fields.copy_maps(new.metadata, obj.metadata, self._steps.strategy.status_metadata)
@@ -94,7 +95,7 @@ class ObjectUpdater:
         return await self.modify_matching(user, obj, change, options, STATUS_UPDATE)
 
     async def modify_matching(
-        self, user: User, obj: Any, change: Change, options: WriteOptions, update_kind: UpdateKind
+        self, user: User, obj: ApiObject, change: Change, options: WriteOptions, update_kind: UpdateKind
     ) -> WriteResult:
         """Modify the object with the name of `obj`, and with its uid and resource version where `obj` has them."""
         metadata = obj.metadata
@@ -191,10 +192,10 @@ class ObjectUpdater:
             why = f"it is at resource version {revision}, the write was made for {expected}"
             raise errors.Conflict(self._steps.resource, name, why)
 
-    async def _changed(self, old: Any, revision: int, change: Change) -> Any:
+    async def _changed(self, old: ApiObject, revision: int, change: Change) -> ApiObject:
         given = copy_of(old)
         given.metadata.resource_version = str(revision)
-        new = await change(given)
+        new: ApiObject = await change(given)
         self._check_version(old.metadata.name, revision, new.metadata.resource_version)
         new.metadata.ClearField("resource_version")
         return new
@@ -203,8 +204,8 @@ class ObjectUpdater:
         self,
         user: User,
         stored: Stored,
-        old: Any,
-        new: Any,
+        old: ApiObject,
+        new: ApiObject,
         options: WriteOptions,
         update_kind: UpdateKind,
         record: Recorder | None,
@@ -238,7 +239,7 @@ class ObjectUpdater:
         )
         return WriteResult(new, outcome, warnings)
 
-    def _prepare(self, old: Any, new: Any, update_kind: UpdateKind) -> None:
+    def _prepare(self, old: ApiObject, new: ApiObject, update_kind: UpdateKind) -> None:
         """Set the defaults of the new object, and restore the fields that this update cannot change."""
         steps, strategy = self._steps, self._steps.strategy
         if not update_kind.is_complete and steps.canonicalize_quantities(new, old):
@@ -257,7 +258,7 @@ class ObjectUpdater:
             strategy.prepare_update(new, old)
 
     async def _check(
-        self, user: User, old: Any, new: Any, update_kind: UpdateKind, *, dry_run: bool
+        self, user: User, old: ApiObject, new: ApiObject, update_kind: UpdateKind, *, dry_run: bool
     ) -> WriteAttributes:
         """Admit and validate the new object."""
         steps, strategy = self._steps, self._steps.strategy
@@ -271,7 +272,7 @@ class ObjectUpdater:
         steps.raise_if_invalid(new, violations)
         return write
 
-    def _violations(self, new: Any, old: Any, update_kind: UpdateKind) -> list[FieldViolation]:
+    def _violations(self, new: ApiObject, old: ApiObject, update_kind: UpdateKind) -> list[FieldViolation]:
         steps, strategy = self._steps, self._steps.strategy
         violations = meta.validate_update(new.metadata, old.metadata)
         if update_kind.status:
@@ -283,7 +284,7 @@ class ObjectUpdater:
         return violations
 
     async def _store(
-        self, stored: Stored, old: Any, new: Any, reservations: list[CreateKey], guard: WriteGuard | None
+        self, stored: Stored, old: ApiObject, new: ApiObject, reservations: list[CreateKey], guard: WriteGuard | None
     ) -> int | KeyChanged:
         """Write the new object if the stored one is unchanged; return the revision, or the conflict."""
         steps = self._steps
@@ -306,7 +307,7 @@ class ObjectUpdater:
             raise steps.already_exists(new, error.key) from error
 
 
-def _differ_only_in_times(new: Any, old: Any) -> bool:
+def _differ_only_in_times(new: ApiObject, old: ApiObject) -> bool:
     """Return whether an apply has changed nothing but its time, as when a webhook has taken its change back."""
     compared = copy_of(new)
     managers.copy_times(compared.metadata, old.metadata)

@@ -16,6 +16,7 @@ from steersman.rules.validation import meta, quantities
 from apiserver import errors
 from apiserver.admission.chain import AdmissionChain
 from apiserver.admission.plugin import WriteGuard
+from apiserver.api_object import ApiObject
 from apiserver.apply import managers
 from apiserver.deletion_events import DeletionEvents
 from apiserver.registry import allocation
@@ -61,7 +62,7 @@ class WriteResult:
         data: the bytes that were stored, where they are at hand.
     """
 
-    obj: Any
+    obj: ApiObject
     revision: int
     warnings: list[str] = field(default_factory=list)
     data: bytes = b""
@@ -111,7 +112,7 @@ class WriteSteps:
             self.canonicalize_quantities(obj)
             self.strategy.default(obj)
 
-    def canonicalize_quantities(self, obj: Any, old: Any | None = None) -> bool:
+    def canonicalize_quantities(self, obj: ApiObject, old: ApiObject | None = None) -> bool:
         """Write quantities in canonical form, before anything calculates with them; return whether any changed.
 
         Raises:
@@ -127,23 +128,23 @@ class WriteSteps:
             self.raise_if_invalid(obj, outcome.violations + others)
         return outcome.rewritten
 
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ApiObject) -> list[FieldViolation]:
         """Return the violations of the rules for metadata and for the kind."""
         found = meta.validate(obj.metadata, namespaced=self.kind.namespaced, name_rule=self.strategy.validate_name)
         return found + self.strategy.validate(obj)
 
-    def raise_if_invalid(self, obj: Any, violations: list[FieldViolation]) -> None:
+    def raise_if_invalid(self, obj: ApiObject, violations: list[FieldViolation]) -> None:
         """Raise `InvalidObject` if there are violations."""
         if violations:
             raise errors.InvalidObject(self.resource, obj.metadata.name or obj.metadata.generate_name, violations)
 
     # --- cluster IPs and node ports ---------------------------------------------------------------------------------
 
-    def needs_allocation(self, obj: Any) -> bool:
+    def needs_allocation(self, obj: ApiObject) -> bool:
         """Return whether a new object needs a cluster IP or node port."""
         return bool(self.strategy.needed_allocations(obj, None))
 
-    async def allocate(self, obj: Any, old: Any | None) -> list[CreateKey]:
+    async def allocate(self, obj: ApiObject, old: ApiObject | None) -> list[CreateKey]:
         """Assign missing cluster IPs and node ports; return the keys that reserve them, to be created with the write.
 
         Raises:
@@ -156,12 +157,12 @@ class WriteSteps:
         owner = f"{self.resource}/{obj.metadata.namespace}/{obj.metadata.name}"
         return await self.deps.allocator.assign(obj, needed, owner)
 
-    def released_keys(self, old: Any, new: Any | None) -> list[str]:
+    def released_keys(self, old: ApiObject, new: ApiObject | None) -> list[str]:
         """Return the reservations that `new` no longer needs (None: the object is deleted)."""
         kept = set(self.strategy.held_allocations(new)) if new is not None else set()
         return [allocation.allocation_key(*each) for each in self.strategy.held_allocations(old) if each not in kept]
 
-    def already_exists(self, obj: Any, key: str) -> errors.ApiserverError:
+    def already_exists(self, obj: ApiObject, key: str) -> errors.ApiserverError:
         """Return the error for a key that a write was to create: the object's own, or a reservation."""
         if key.startswith(allocation.PREFIX):
             range_name, _, value = key.removeprefix(allocation.PREFIX).partition("/")
@@ -171,7 +172,7 @@ class WriteSteps:
 
     # --- the write --------------------------------------------------------------------------------------------------
 
-    def encode(self, obj: Any) -> bytes:
+    def encode(self, obj: ApiObject) -> bytes:
         """Return the bytes to be stored; the resource version is the revision of the write and not part of them.
 
         Raises:
@@ -189,7 +190,7 @@ class WriteSteps:
         return data
 
     async def remove(
-        self, stored: Stored, obj: Any, options: WriteOptions, warnings: list[str]
+        self, stored: Stored, obj: ApiObject, options: WriteOptions, warnings: list[str]
     ) -> WriteResult | KeyChanged:
         """Delete an object from the store; return `KeyChanged` if another writer changed it first."""
         if options.dry_run:

@@ -8,7 +8,7 @@ from operator import attrgetter
 from typing import Any
 
 from google.protobuf.descriptor import MethodDescriptor
-from google.protobuf.message import DecodeError
+from google.protobuf.message import DecodeError, Message
 from google.protobuf.message_factory import GetMessageClass
 from steersman import kinds
 from steersman.kinds import Kind
@@ -79,7 +79,7 @@ class ApiMethod:
             return f"/{self.resource}/{self.verb}"
         return f"/{self._kind.service}/{self._rpc.name}"
 
-    def decode_request(self, request: Any) -> Any:
+    def decode_request(self, request: object) -> object:
         """Return a request as a message, also if the handler takes bytes.
 
         Raises:
@@ -92,7 +92,7 @@ class ApiMethod:
         except DecodeError as error:
             raise errors.BadRequest("", f"the request is not a valid {self._rpc.input_type.name}") from error
 
-    def decode_response(self, response: Any) -> Any:
+    def decode_response(self, response: object) -> object:
         """Return a response as a message, also if the handler returned bytes; None if they cannot be decoded."""
         if not isinstance(response, bytes) or self._rpc is None:
             return response
@@ -129,7 +129,7 @@ class ApiMethod:
 
 
 @lru_cache(maxsize=4096)
-def _layout(request: Any) -> tuple[frozenset[str], Callable[[Any], Any]]:
+def _layout(request: type[Message]) -> tuple[frozenset[str], Callable[[Any], Any]]:
     """Return the fields of a request class, and a function for the part of a request that has namespace and name."""
     fields = frozenset(request.DESCRIPTOR.fields_by_name)
     for path in ("start", "object.metadata", "metadata"):

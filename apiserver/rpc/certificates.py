@@ -20,6 +20,7 @@ from apiserver.authn.user import User
 from apiserver.authz.authorizer import Authorizer
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import INTERNAL_UPDATE
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 
@@ -40,12 +41,14 @@ class CertificateHandlers:
             )
         }
 
-    async def update_approval(self, user: User, request: CertificateSigningRequestWriteRequest, context: Any) -> bytes:
+    async def update_approval(
+        self, user: User, request: CertificateSigningRequestWriteRequest, context: HandlerContext
+    ) -> bytes:
         """CertificateSigningRequests/UpdateApproval."""
-        requested: Any = request.object
+        requested = request.object
         now = to_timestamp(self._clock.now(), whole_seconds=True)
 
-        async def decide(obj: Any) -> Any:
+        async def decide(obj: CertificateSigningRequest) -> CertificateSigningRequest:
             return with_decision(self._pipeline.authorizer, user, obj, requested, now)
 
         metadata = requested.metadata

@@ -14,6 +14,7 @@ from apiserver import errors
 from apiserver.apiserver_lease import ApiserverLease
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 
@@ -34,7 +35,7 @@ class HeartbeatHandlers:
         return {"Heartbeat": handler}
 
     async def heartbeat(
-        self, user: User, requests: AsyncIterator[NodeHeartbeatRequest], context: Any
+        self, user: User, requests: AsyncIterator[NodeHeartbeatRequest], context: HandlerContext
     ) -> AsyncIterator[bytes]:
         """Confirm heartbeats; end the stream when one is missing."""
         first = await anext(requests, None)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from steersman.metrics.v1 import node_metrics_pb2, pod_metrics_pb2
@@ -19,9 +19,15 @@ from steersman.rules.pods.static_pods import uid_on_node
 from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.messages.types import MessageMap, Quantity, QuantityLike
 
 PODS: str = pod_metrics_pb2.DESCRIPTOR.services_by_name["Pods"].full_name
 NODES: str = node_metrics_pb2.DESCRIPTOR.services_by_name["Nodes"].full_name
@@ -74,7 +80,7 @@ class MetricsHandlers:
             for service, plural, request, answer, call in rows
         ]
 
-    async def pods(self, user: User, request: ListPodMetricsRequest, context: Any) -> PodMetricsList:
+    async def pods(self, user: User, request: ListPodMetricsRequest, context: HandlerContext) -> PodMetricsList:
         """Pods/List."""
         selected = await self._pods.select(
             WatchSelector(
@@ -102,7 +108,7 @@ class MetricsHandlers:
                 answer.items.append(pod_metrics(pod, by_pod[uid_on_node(pod)]))
         return answer
 
-    async def nodes(self, user: User, request: ListNodeMetricsRequest, context: Any) -> NodeMetricsList:
+    async def nodes(self, user: User, request: ListNodeMetricsRequest, context: HandlerContext) -> NodeMetricsList:
         """Nodes/List."""
         labels = _selector("label_selector", request.label_selector)
         nodes = await self._nodes.select(WatchSelector("", request.name, labels))
@@ -114,12 +120,12 @@ class MetricsHandlers:
                 answer.items.append(node_metrics(node, usage.node))
         return answer
 
-    async def _collect(self, nodes: Iterable[Any], *, containers: bool) -> NodeUsages:
+    async def _collect(self, nodes: Iterable[Node], *, containers: bool) -> NodeUsages:
         """Request the usage of nodes concurrently. Each node has its own timeout."""
         collected = NodeUsages({}, [])
         semaphore = asyncio.Semaphore(CONCURRENT_MAX)
 
-        async def one(node: Any) -> None:
+        async def one(node: Node) -> None:
             name, address = node.metadata.name, address_of(node)
             if not address:
                 collected.unanswered.append(
@@ -157,19 +163,19 @@ def _selector(name: str, text: str) -> selectors.Selector:
         raise errors.BadRequest(name, str(error)) from error
 
 
-def _fill(made: Any, obj: Any, usage: Usage) -> None:
+def _fill(made: PodMetrics | NodeMetrics, obj: Pod | Node, usage: Usage) -> None:
     made.metadata.name, made.metadata.namespace = obj.metadata.name, obj.metadata.namespace
     made.metadata.labels.update(obj.metadata.labels)
     made.timestamp.CopyFrom(usage.time)
     made.window.CopyFrom(usage.window)
 
 
-def _quantities(made: Any, usage: Usage) -> None:
+def _quantities(made: MessageMap[str, Quantity, QuantityLike], usage: Usage) -> None:
     made["cpu"] = f"{usage.cpu_nanocores}n"
     made["memory"] = f"{usage.memory_bytes // 1024}Ki"
 
 
-def pod_metrics(pod: Any, usages: Iterable[ContainerUsage]) -> PodMetrics:
+def pod_metrics(pod: Pod, usages: Iterable[ContainerUsage]) -> PodMetrics:
     """Return the usage of a pod from that of its containers; the timestamp is that of the oldest measurement."""
     made = PodMetrics()
     ordered = sorted(usages, key=lambda each: each.name)
@@ -180,7 +186,7 @@ def pod_metrics(pod: Any, usages: Iterable[ContainerUsage]) -> PodMetrics:
     return made
 
 
-def node_metrics(node: Any, usage: Usage) -> NodeMetrics:
+def node_metrics(node: Node, usage: Usage) -> NodeMetrics:
     """Return the usage of a node."""
     made = NodeMetrics()
     _fill(made, node, usage)

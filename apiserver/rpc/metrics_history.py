@@ -7,7 +7,6 @@ import json
 import math
 import re
 import ssl
-from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 import grpc
@@ -16,6 +15,7 @@ from steersman.metrics.v1.metrics_pb2 import QueryRangeRequest, QueryRangeRespon
 
 from apiserver import errors, http_client
 from apiserver.authn.user import User
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 SERVICE: str = metrics_pb2.DESCRIPTOR.services_by_name["Metrics"].full_name
@@ -63,7 +63,7 @@ class MetricsHistory:
             },
         )
 
-    async def query_range(self, user: User, request: QueryRangeRequest, context: Any) -> QueryRangeResponse:
+    async def query_range(self, user: User, request: QueryRangeRequest, context: HandlerContext) -> QueryRangeResponse:
         """Metrics/QueryRange."""
         if not self._url:
             raise errors.FailedPrecondition("the apiserver has no database of metrics; --metrics-url names one")

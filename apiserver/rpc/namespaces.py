@@ -11,6 +11,7 @@ from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import UpdateKind
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.strategies.namespace import finalizer_violations
 
@@ -33,7 +34,7 @@ class NamespaceHandlers:
             )
         }
 
-    async def finalize(self, user: User, request: NamespaceWriteRequest, context: Any) -> bytes:
+    async def finalize(self, user: User, request: NamespaceWriteRequest, context: HandlerContext) -> bytes:
         """Namespaces/Finalize."""
         metadata = request.object.metadata
 

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from typing import Any
 
 import grpc
 import structlog
@@ -19,6 +18,7 @@ from apiserver import errors
 from apiserver.authn.access import Authenticator
 from apiserver.authn.user import MASTERS, User
 from apiserver.authz.attributes import Attributes
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.errors import status_of
 
 log = structlog.get_logger(__name__)
@@ -40,7 +40,7 @@ class OpenStream:
         ended_by: the error with which the server ended it; None: it did not.
     """
 
-    def __init__(self, context: Any, attributes: Attributes) -> None:
+    def __init__(self, context: HandlerContext, attributes: Attributes) -> None:
         self.context = context
         self.attributes = attributes
         self.ended_by: errors.ApiserverError | None = None
@@ -56,7 +56,7 @@ class OpenStream:
 class OpenStreams:
     """All open streams of an apiserver."""
 
-    def __init__(self, authenticator: Authenticator, sleep: Callable[[float], Any]) -> None:
+    def __init__(self, authenticator: Authenticator, sleep: Callable[[float], Awaitable[object]]) -> None:
         self._authenticator = authenticator
         self._sleep = sleep
         self._open: dict[OpenStream, None] = {}
@@ -65,7 +65,7 @@ class OpenStreams:
         authenticator.authorizer.resolver.on_change = self._rules_changed.set
 
     @contextmanager
-    def opened(self, context: Any, user: User, attributes: Attributes) -> Iterator[OpenStream]:
+    def opened(self, context: HandlerContext, user: User, attributes: Attributes) -> Iterator[OpenStream]:
         """Register a stream while the block runs.
 
         Raises:

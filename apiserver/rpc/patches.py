@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from google.protobuf.message import Message
 from steersman.autoscaling.v1.scale_pb2 import Scale
 from steersman.certificates.v1 import CertificateSigningRequest
 from steersman.messages import codec
@@ -137,7 +138,7 @@ class Patcher:
         kind = self._registry.kind
         self._pipeline.authorizer.authorize(user, Attributes("create", kind.plural, kind.group, namespace=namespace))
 
-    def _check_type(self, document: Document, message: type[Any]) -> None:
+    def _check_type(self, document: Document, message: type[Message]) -> None:
         for name, expected in patches.type_of(message, self._registry.kind).items():
             if document.get(name) not in (None, expected):
                 raise errors.BadRequest(

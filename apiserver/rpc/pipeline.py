@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
-from typing import Any
+from typing import Any, NoReturn
 
 import grpc
 import structlog
@@ -28,16 +28,16 @@ from apiserver.authz.authorizer import Authorizer
 from apiserver.flowcontrol import FlowController
 from apiserver.metrics import Metrics
 from apiserver.rpc.attributes import ApiMethod
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.errors import status_of
 from apiserver.rpc.open_streams import OpenStreams
 
 log = structlog.get_logger(__name__)
 
-Context = Any
-UnaryCall = Callable[[User, Any, Context], Awaitable[Any]]
-Responses = AsyncIterator[Any]
+UnaryCall = Callable[[User, Any, HandlerContext], Awaitable[object]]
+Responses = AsyncIterator[object]
 """Each item is one response, or a `grpcwire.server.method.Batch` of several that are sent together."""
-StreamCall = Callable[[User, Any, Context], Responses]
+StreamCall = Callable[[User, Any, HandlerContext], Responses]
 # A list takes one more seat for this many objects or bytes.
 OBJECTS_PER_SEAT, BYTES_PER_SEAT, SEATS_MAX = 500, 1024 * 1024, 10
 # Maximum time that a request waits for an apiserver that has just started.
@@ -66,7 +66,7 @@ class PipelineConfig:
     audit: AuditLog | None = None
     now: Callable[[], datetime] = datetime.now
     size: Callable[[str], tuple[int, int]] = lambda _: (0, 0)
-    sleep: Callable[[float], Any] = asyncio.sleep
+    sleep: Callable[[float], Awaitable[object]] = asyncio.sleep
 
     async def ready(self) -> None:
         """Wait until callers can be authenticated and authorized: before, all of them would be refused.
@@ -84,19 +84,19 @@ class PipelineConfig:
 class _RequestScope:
     """The state of one request in the pipeline."""
 
-    def __init__(self, config: PipelineConfig, method: ApiMethod, context: Context) -> None:
+    def __init__(self, config: PipelineConfig, method: ApiMethod, context: HandlerContext) -> None:
         self._config = config
         self._method = method
         self._context = context
         self._caller: User | None = None
         self._effective_user: User | None = None
         self.attributes = method.attributes
-        self._request: Any = None
+        self._request: object = None
         self._release: Callable[[], None] | None = None
         self._received = config.now() if config.audit is not None else None
         self._annotations = audit_annotations.begin() if config.audit is not None else {}
 
-    async def admit(self, request: Any, *, needs_seat: bool = True) -> User:
+    async def admit(self, request: object, *, needs_seat: bool = True) -> User:
         """Authenticate and authorize a request, and wait for its seat; return the user that it acts as."""
         config, context = self._config, self._context
         if not config.is_ready.is_set():
@@ -114,7 +114,7 @@ class _RequestScope:
             self._release = await config.flow_control.acquire(user, self.attributes, self._width())
         return user
 
-    def release_seat(self, _context: Any = None) -> None:
+    def release_seat(self, _context: object = None) -> None:
         """Release the seat, if the request still has one."""
         release, self._release = self._release, None
         if release is not None:
@@ -129,7 +129,7 @@ class _RequestScope:
         size = size * listed // max(1, count)
         return min(SEATS_MAX, 1 + listed // OBJECTS_PER_SEAT + size // BYTES_PER_SEAT)
 
-    def audit(self, stage: str, code: str, message: str, response: Any = None) -> None:
+    def audit(self, stage: str, code: str, message: str, response: object = None) -> None:
         """Write a stage of the request to the audit log, as the audit policy requires."""
         audit = self._config.audit
         if audit is None or self._received is None:
@@ -147,7 +147,7 @@ class _RequestScope:
             received=self._received,
             caller=self._caller,
             effective_user=self._effective_user,
-            peer=str(self._context.peer()),
+            peer=self._context.peer(),
             user_agent=str(metadata.get("user-agent", "")),
             request=self._request,
             annotations=self._annotations,
@@ -174,33 +174,32 @@ class RequestPipeline:
         """For handlers that authorize more than the request itself."""
         return self._config.authenticator.authorizer
 
-    def _authenticated(self, method: ApiMethod, serve: Callable[[Any, Context], Any]) -> AuthenticatedHandler:
+    def _authenticated(self, method: ApiMethod, serve: Callable[[Any, HandlerContext], Any]) -> AuthenticatedHandler:
         """Make the transport authenticate callers without a certificate before it reads more of their requests."""
 
-        async def authenticate(context: Context) -> str:
+        async def authenticate(context: HandlerContext) -> str:
             scope = _RequestScope(self._config, method, context)
             try:
                 if not self._config.is_ready.is_set():
                     await self._config.ready()
                 metadata = tuple(context.invocation_metadata() or ())
                 context.caller = await self._config.authenticator.authenticate(context.auth_context(), metadata)
-                return str(context.caller.name)
+                return context.caller.name
             except errors.ApiserverError as error:
                 code = _code_of(error)
                 self._calls(method.resource, method.verb, code).inc()
                 scope.audit(COMPLETE, code, str(error))
                 await _abort(error, method, context)
-                raise
 
         return AuthenticatedHandler(authenticate, serve)
 
     def unary(
         self, resource: str, verb: str, call: UnaryCall, kind: Kind | None = None
-    ) -> Callable[[Any, Context], Awaitable[Any]]:
+    ) -> Callable[[Any, HandlerContext], Awaitable[object]]:
         """Wrap a unary handler. The seat is kept until the response has been sent, which a slow client can delay."""
         method = ApiMethod(resource, verb, kind)
 
-        async def guarded(request: Any, context: Context) -> Any:
+        async def guarded(request: Any, context: HandlerContext) -> object:
             started = time.perf_counter()
             code, message, response = "CANCELLED", "", None
             scope = _RequestScope(self._config, method, context)
@@ -224,7 +223,7 @@ class RequestPipeline:
 
     def stream(
         self, resource: str, verb: str, call: StreamCall, kind: Kind | None = None
-    ) -> Callable[[Any, Context], Responses]:
+    ) -> Callable[[Any, HandlerContext], Responses]:
         """Wrap a streaming handler. Its request is one message, or a stream whose first message names the object.
 
         Only a watch takes a seat, and only until it has sent its first responses. A stream that stays open must not
@@ -232,11 +231,11 @@ class RequestPipeline:
         """
         method = ApiMethod(resource, verb, kind)
 
-        async def guarded(request: Any, context: Context) -> Responses:
+        async def guarded(request: Any, context: HandlerContext) -> Responses:
             code, message = "CANCELLED", ""
             self._streams(resource, verb).inc()
             responses: Any = None
-            first_response: asyncio.Future[Any] | None = None
+            first_response: asyncio.Future[object] | None = None
             stream = None
             scope = _RequestScope(self._config, method, context)
             try:
@@ -279,7 +278,7 @@ class RequestPipeline:
         return self._authenticated(method, guarded)
 
 
-async def _abort(error: Exception, method: ApiMethod, context: Context) -> None:
+async def _abort(error: Exception, method: ApiMethod, context: HandlerContext) -> NoReturn:
     """End the call with the status of an error. Unexpected errors are logged, and the client gets INTERNAL."""
     if isinstance(error, (asyncio.CancelledError, grpc.aio.AbortError)):
         raise error
@@ -292,11 +291,11 @@ async def _abort(error: Exception, method: ApiMethod, context: Context) -> None:
     raise AssertionError("unreachable")
 
 
-async def _peek(requests: AsyncIterator[Any]) -> tuple[Any, AsyncIterator[Any]]:
+async def _peek(requests: AsyncIterator[object]) -> tuple[object, AsyncIterator[object]]:
     """Return the first message of a stream (None: it is empty), and the whole stream."""
     first = await anext(requests, None)
 
-    async def with_first() -> AsyncIterator[Any]:
+    async def with_first() -> AsyncIterator[object]:
         if first is not None:
             yield first
         async for request in requests:

@@ -24,6 +24,7 @@ from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import WriteResult
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.continuation import Continuation, decode, encode
 from apiserver.rpc.errors import shortened, status_of
 from apiserver.rpc.patches import Patcher
@@ -100,12 +101,12 @@ class ResourceHandlers:
 
     # --- reads ------------------------------------------------------------------------------------------------------
 
-    async def get(self, user: User, request: GetRequest, context: Any) -> bytes:
+    async def get(self, user: User, request: GetRequest, context: HandlerContext) -> bytes:
         """Get."""
         stored = await self._registry.read(request.namespace, request.name)
         return encoding.with_resource_version(stored.value, stored.revision)
 
-    async def read_list(self, user: User, request: ListRequest, context: Any) -> bytes:
+    async def read_list(self, user: User, request: ListRequest, context: HandlerContext) -> bytes:
         """List."""
         selector = self._selector(request.namespace, "", request.label_selector, request.field_selector)
         if request.limit < 0:
@@ -192,13 +193,15 @@ class ResourceHandlers:
             raise errors.RevisionCompacted(revision, cache.revision)
         return revision
 
-    async def watch(self, user: User, request: WatchRequest, context: Any) -> AsyncIterator[Batch]:
+    async def watch(self, user: User, request: WatchRequest, context: HandlerContext) -> AsyncIterator[Batch]:
         """Watch."""
         selector = self._selector(request.namespace, request.name, request.label_selector, request.field_selector)
 
         def close(error: errors.ApiserverError) -> None:
             # The handler waits for a client that does not read, and would not notice the error.
-            context.end_with_status(status_of(error))
+            status = status_of(error)
+            assert isinstance(status, grpc.Status)
+            context.end_with_status(status)
 
         stream = watch_messages(
             self._registry.cache, selector, since=_revision(request.resource_version), on_failure=close
@@ -226,32 +229,32 @@ class ResourceHandlers:
 
     # --- writes -----------------------------------------------------------------------------------------------------
 
-    async def create(self, user: User, request: Any, context: Any) -> bytes:
+    async def create(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Create."""
         return self._respond(await self._registry.create(user, request.object, request.options), context)
 
-    async def update(self, user: User, request: Any, context: Any) -> bytes:
+    async def update(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Update."""
         return self._respond(await self._registry.update(user, request.object, request.options), context)
 
-    async def update_status(self, user: User, request: Any, context: Any) -> bytes:
+    async def update_status(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """UpdateStatus."""
         return self._respond(await self._registry.update_status(user, request.object, request.options), context)
 
-    async def apply(self, user: User, request: Any, context: Any) -> bytes:
+    async def apply(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Apply."""
         return self._respond(await self._patcher.apply(user, request), context)
 
-    async def patch(self, user: User, request: PatchRequest, context: Any) -> bytes:
+    async def patch(self, user: User, request: PatchRequest, context: HandlerContext) -> bytes:
         """Patch."""
         return self._respond(await self._patcher.patch(user, request), context)
 
-    async def delete(self, user: User, request: DeleteRequest, context: Any) -> bytes:
+    async def delete(self, user: User, request: DeleteRequest, context: HandlerContext) -> bytes:
         """Delete."""
         written = await self._registry.delete(user, request.namespace, request.name, request.options)
         return self._respond(written, context)
 
-    async def delete_collection(self, user: User, request: DeleteCollectionRequest, context: Any) -> bytes:
+    async def delete_collection(self, user: User, request: DeleteCollectionRequest, context: HandlerContext) -> bytes:
         """DeleteCollection."""
         if self._registry.kind.namespaced and not request.namespace:
             raise errors.BadRequest("namespace", "required: DeleteCollection works on one namespace")
@@ -277,7 +280,7 @@ class ResourceHandlers:
                 return b"".join([_field(_METADATA_TAG, metadata.SerializeToString()), *parts])
 
     @staticmethod
-    def _respond(written: WriteResult, context: Any) -> bytes:
+    def _respond(written: WriteResult, context: HandlerContext) -> bytes:
         if written.warnings:
             context.set_trailing_metadata(
                 tuple(

@@ -3,21 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from steersman.authentication.v1.self_subject_review_pb2 import SelfSubjectReview
 from steersman.authentication.v1.token_review_pb2 import TokenReview
 from steersman.authorization.v1.local_subject_access_review_pb2 import LocalSubjectAccessReview
-from steersman.authorization.v1.self_subject_access_review_pb2 import SelfSubjectAccessReview
+from steersman.authorization.v1.self_subject_access_review_pb2 import (
+    SelfSubjectAccessReview,
+    SelfSubjectAccessReviewSpec,
+)
 from steersman.authorization.v1.self_subject_rules_review_pb2 import SelfSubjectRulesReview
-from steersman.authorization.v1.subject_access_review_pb2 import SubjectAccessReview
+from steersman.authorization.v1.subject_access_review_pb2 import SubjectAccessReview, SubjectAccessReviewSpec
 
 from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
+
+if TYPE_CHECKING:
+    from steersman.authentication.v1.user_info_pb2 import UserInfo
 
 AUTHENTICATION, AUTHORIZATION = "authentication.k8s.io", "authorization.k8s.io"
 TokenReviewer = Callable[[str, tuple[str, ...]], Awaitable[tuple[User, tuple[str, ...]]]]
@@ -68,7 +75,7 @@ class ReviewHandlers:
             for service, (resource, message, call) in rows.items()
         ]
 
-    async def token(self, user: User, request: TokenReview, context: Any) -> TokenReview:
+    async def token(self, user: User, request: TokenReview, context: HandlerContext) -> TokenReview:
         """TokenReviews/Create."""
         if not request.spec.token:
             raise errors.BadRequest("spec.token", "required")
@@ -85,19 +92,19 @@ class ReviewHandlers:
         request.spec.token = ""
         return request
 
-    async def self_subject(self, user: User, request: SelfSubjectReview, context: Any) -> SelfSubjectReview:
+    async def self_subject(self, user: User, request: SelfSubjectReview, context: HandlerContext) -> SelfSubjectReview:
         """SelfSubjectReviews/Create."""
         request.status.Clear()
         _describe(request.status.user_info, user)
         return request
 
-    async def access(self, user: User, request: SubjectAccessReview, context: Any) -> SubjectAccessReview:
+    async def access(self, user: User, request: SubjectAccessReview, context: HandlerContext) -> SubjectAccessReview:
         """SubjectAccessReviews/Create."""
         self._answer(request, _subject(request.spec))
         return request
 
     async def local_access(
-        self, user: User, request: LocalSubjectAccessReview, context: Any
+        self, user: User, request: LocalSubjectAccessReview, context: HandlerContext
     ) -> LocalSubjectAccessReview:
         """LocalSubjectAccessReviews/Create."""
         namespace = request.metadata.namespace
@@ -112,19 +119,25 @@ class ReviewHandlers:
         self._answer(request, _subject(request.spec))
         return request
 
-    async def self_access(self, user: User, request: SelfSubjectAccessReview, context: Any) -> SelfSubjectAccessReview:
+    async def self_access(
+        self, user: User, request: SelfSubjectAccessReview, context: HandlerContext
+    ) -> SelfSubjectAccessReview:
         """SelfSubjectAccessReviews/Create."""
         self._answer(request, user)
         return request
 
-    def _answer(self, request: Any, user: User) -> None:
+    def _answer(
+        self, request: SubjectAccessReview | LocalSubjectAccessReview | SelfSubjectAccessReview, user: User
+    ) -> None:
         attributes = _attributes(request.spec)
         reason = self._authorizer.decide(user, attributes)
         request.status.Clear()
         request.status.allowed = reason is not None
         request.status.reason = reason or f"no rule allows it {attributes.where}"
 
-    async def self_rules(self, user: User, request: SelfSubjectRulesReview, context: Any) -> SelfSubjectRulesReview:
+    async def self_rules(
+        self, user: User, request: SelfSubjectRulesReview, context: HandlerContext
+    ) -> SelfSubjectRulesReview:
         """SelfSubjectRulesReviews/Create."""
         if not request.spec.namespace:
             raise errors.BadRequest("spec.namespace", "required")
@@ -143,20 +156,20 @@ class ReviewHandlers:
         return request
 
 
-def _describe(info: Any, user: User) -> None:
+def _describe(info: UserInfo, user: User) -> None:
     info.username, info.uid = user.name, user.uid
     info.groups.extend(user.groups)
     for name, values in user.extra:
         info.extra.get_or_create(name).items.extend(values)
 
 
-def _subject(spec: Any) -> User:
+def _subject(spec: SubjectAccessReviewSpec) -> User:
     if not spec.user and not spec.groups:
         raise errors.BadRequest("spec.user", "a user or at least one group is required")
     return User(spec.user, tuple(spec.groups), spec.uid)
 
 
-def _attributes(spec: Any) -> Attributes:
+def _attributes(spec: SubjectAccessReviewSpec | SelfSubjectAccessReviewSpec) -> Attributes:
     about_objects = spec.HasField("resource_attributes")
     if about_objects == spec.HasField("non_resource_attributes"):
         raise errors.BadRequest("spec", "exactly one of resourceAttributes and nonResourceAttributes is required")

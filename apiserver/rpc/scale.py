@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from steersman.autoscaling.v1.scale_pb2 import Scale, ScaleWriteRequest
 from steersman.errors import WARNING_KEY
-from steersman.meta.v1.requests_pb2 import GetRequest, ScaleRequest
+from steersman.meta.v1.requests_pb2 import GetRequest, ScaleRequest, WriteOptions
 from steersman.rules import selectors
 from steersman.rules.crd_schema import paths
 
 from apiserver import errors
+from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.strategy import ScaleFields
 from apiserver.registry.updater import SCALE_UPDATE
 from apiserver.registry.write_steps import WriteResult
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
+
+if TYPE_CHECKING:
+    from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 
 class ScaleHandlers:
@@ -43,18 +48,18 @@ class ScaleHandlers:
             for name, (request, call) in calls.items()
         }
 
-    async def scale(self, user: User, request: ScaleRequest, context: Any) -> bytes:
+    async def scale(self, user: User, request: ScaleRequest, context: HandlerContext) -> bytes:
         """Scale, which returns the object."""
         written = await self._set(user, request, request.replicas, "replicas", request.options)
         _warn(written, context)
         return written.response()
 
-    async def get(self, user: User, request: GetRequest, context: Any) -> bytes:
+    async def get(self, user: User, request: GetRequest, context: HandlerContext) -> bytes:
         """GetScale."""
         obj, revision = await self._registry.get_object(request.namespace, request.name)
         return scale_of(obj, revision, self._fields).SerializeToString()
 
-    async def update(self, user: User, request: ScaleWriteRequest, context: Any) -> bytes:
+    async def update(self, user: User, request: ScaleWriteRequest, context: HandlerContext) -> bytes:
         """UpdateScale."""
         metadata = request.object.metadata
         written = await self._set(
@@ -72,17 +77,17 @@ class ScaleHandlers:
     async def _set(
         self,
         user: User,
-        identity: Any,
+        identity: ScaleRequest | ObjectMeta,
         replicas: int,
         field: str,
-        options: Any,
+        options: WriteOptions,
         *,
         resource_version: str = "",
         uid: str = "",
     ) -> WriteResult:
         _check(replicas, field)
 
-        async def change(old: Any) -> Any:
+        async def change(old: ApiObject) -> ApiObject:
             paths.set_at(self._fields.spec, old, replicas)
             return old
 
@@ -121,7 +126,7 @@ def scale_of(obj: Any, revision: int, fields: ScaleFields) -> Scale:
     return scale
 
 
-def with_scale(obj: Any, scale: Scale, fields: ScaleFields) -> Any:
+def with_scale(obj: ApiObject, scale: Scale, fields: ScaleFields) -> ApiObject:
     """Return an object with the replicas of a changed scale.
 
     Raises:
@@ -137,6 +142,6 @@ def _check(replicas: int, field: str) -> None:
         raise errors.BadRequest(field, f"{replicas} is negative")
 
 
-def _warn(written: WriteResult, context: Any) -> None:
+def _warn(written: WriteResult, context: HandlerContext) -> None:
     if written.warnings:
         context.set_trailing_metadata(tuple((WARNING_KEY, warning.encode()) for warning in written.warnings))

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import grpc
-from steersman.authentication.v1.token_request_pb2 import TokenRequest
+from steersman.authentication.v1.token_request_pb2 import TokenRequest, TokenRequestSpec
 from steersman.core.v1.service_account_pb2 import ServiceAccountTokenRequest
 
 from apiserver import errors
@@ -22,6 +22,7 @@ from apiserver.authn.user import User
 from apiserver.authz.graph import references_of
 from apiserver.authz.node_restriction import check_token
 from apiserver.registry.registry import Registry
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 _BINDABLE = {"Pod": "steersman.core.v1.Pods", "Node": "steersman.core.v1.Nodes", "Secret": "steersman.core.v1.Secrets"}
@@ -47,7 +48,9 @@ class ServiceAccountHandlers:
             )
         }
 
-    async def create_token(self, user: User, request: ServiceAccountTokenRequest, context: Any) -> TokenRequest:
+    async def create_token(
+        self, user: User, request: ServiceAccountTokenRequest, context: HandlerContext
+    ) -> TokenRequest:
         """ServiceAccounts/CreateToken."""
         response = TokenRequest()
         response.CopyFrom(request.request)
@@ -71,7 +74,9 @@ class ServiceAccountHandlers:
         response.status.expiration_timestamp.seconds = expires_s
         return response
 
-    async def _bound_objects(self, user: User, namespace: str, account: str, spec: Any) -> dict[str, BoundObject]:
+    async def _bound_objects(
+        self, user: User, namespace: str, account: str, spec: TokenRequestSpec
+    ) -> dict[str, BoundObject]:
         """Return the objects that the token is bound to, by kind."""
         reference = spec.bound_object_ref
         if not spec.HasField("bound_object_ref"):

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import grpc
 from steersman.authentication.v1.token_issuer_pb2 import TokenIssuer, TokenIssuerRequest
+
+from apiserver.rpc.context import HandlerContext
 
 SERVICE = "steersman.authentication.v1.TokenIssuers"
 
@@ -19,7 +19,7 @@ def handler(issuer: str, key_set: str) -> grpc.GenericRpcHandler:
     """
     response = TokenIssuer(issuer=issuer, json_web_key_set=key_set)
 
-    async def get(_request: TokenIssuerRequest, _context: Any) -> TokenIssuer:
+    async def get(_request: TokenIssuerRequest, _context: HandlerContext) -> TokenIssuer:
         return response
 
     return grpc.method_handlers_generic_handler(

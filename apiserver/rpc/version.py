@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import platform
-from typing import Any
 
 import grpc
 import steersman
 from steersman.meta.v1.version_pb2 import Version, VersionRequest
+
+from apiserver.rpc.context import HandlerContext
 
 SERVICE = "steersman.meta.v1.Versions"
 
@@ -20,7 +21,7 @@ def handler() -> grpc.GenericRpcHandler:
         platform=f"{platform.system().lower()}/{platform.machine()}",
     )
 
-    async def get(_request: VersionRequest, _context: Any) -> Version:
+    async def get(_request: VersionRequest, _context: HandlerContext) -> Version:
         return response
 
     return grpc.method_handlers_generic_handler(

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING, TypeVar
 
 import structlog
 from steersman.meta.v1.requests_pb2 import WriteOptions
@@ -14,7 +15,13 @@ from apiserver.authz import cover, rules
 from apiserver.registry.registry import Registry
 from apiserver.startup import rbac_policy
 
+if TYPE_CHECKING:
+    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
+    from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
+
 log = structlog.get_logger(__name__)
+
+M = TypeVar("M", "ClusterRole", "ClusterRoleBinding")
 
 _USER = User("system:apiserver", (MASTERS,))
 _OPTIONS = WriteOptions(field_manager="apiserver")
@@ -33,7 +40,7 @@ async def ensure(cluster_roles: Registry, bindings: Registry) -> None:
     )
 
 
-async def _ensure(registry: Registry, default: Any, restore: Any) -> None:
+async def _ensure(registry: Registry, default: M, restore: Callable[[M, M], bool]) -> None:
     name = default.metadata.name
     known = registry.cache.get(registry.key("", name))
     if known is not None:
@@ -42,7 +49,7 @@ async def _ensure(registry: Registry, default: Any, restore: Any) -> None:
         if found.metadata.annotations.get(rbac_policy.AUTOUPDATE) == "false" or not restore(found, default):
             return
 
-        async def change(old: Any) -> Any:
+        async def change(old: M) -> M:
             restore(old, default)
             return old
 
@@ -57,7 +64,7 @@ async def _ensure(registry: Registry, default: Any, restore: Any) -> None:
         return
 
 
-def _restore_role(found: Any, default: Any) -> bool:
+def _restore_role(found: ClusterRole, default: ClusterRole) -> bool:
     """Add missing rules, labels and aggregation; return whether anything was missing."""
     have = [rules.rule_of_message(rule) for rule in found.rules]
     missing = [rule for rule in default.rules if cover.uncovered([rules.rule_of_message(rule)], have)]
@@ -73,7 +80,7 @@ def _restore_role(found: Any, default: Any) -> bool:
     return changed
 
 
-def _restore_binding(found: Any, default: Any) -> bool:
+def _restore_binding(found: ClusterRoleBinding, default: ClusterRoleBinding) -> bool:
     missing = [subject for subject in default.subjects if subject not in found.subjects]
     found.subjects.extend(missing)
     return bool(missing)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import structlog
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.service_pb2 import Service
@@ -73,7 +71,7 @@ async def ensure(
     endpoints.ports.add(name="grpc", port=target_port, protocol="TCP")
     add_endpoint(endpoints, address)
 
-    async def add_self(old: Any) -> Any:
+    async def add_self(old: EndpointSlice) -> EndpointSlice:
         add_endpoint(old, address)
         # The port depends on the transport.
         old.ports[0].port = target_port
@@ -97,14 +95,14 @@ def local_volumes() -> CSIDriver:
     return driver
 
 
-def add_endpoint(endpoints: Any, address: str) -> None:
+def add_endpoint(endpoints: EndpointSlice, address: str) -> None:
     """Add the address of an apiserver to an EndpointSlice, unless it is there."""
     if not any(address in known.addresses for known in endpoints.endpoints):
         endpoint = endpoints.endpoints.add(addresses=[address])
         endpoint.conditions.ready = True
 
 
-async def _create(registry: Registry, obj: Any) -> None:
+async def _create(registry: Registry, obj: CSIDriver | Namespace | PriorityClass | Service) -> None:
     try:
         await registry.create(_USER, obj, _OPTIONS)
     except errors.ObjectExists:

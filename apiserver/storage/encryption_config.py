@@ -92,7 +92,7 @@ def _keyring(path: Path, at: str, providers: list[Any]) -> Keyring:
     return Keyring(keys, read_plaintext=read_plaintext, write_plaintext=write_plaintext)
 
 
-def _key(path: Path, at: str, key: Any) -> tuple[str, bytes]:
+def _key(path: Path, at: str, key: object) -> tuple[str, bytes]:
     name, secret = (key.get("name"), key.get("secret")) if isinstance(key, dict) else (None, None)
     if not isinstance(name, str) or not name or ":" in name:
         raise EncryptionFileError(path, f"{at}.name must be a name without ':'")

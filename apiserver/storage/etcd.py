@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 
 import grpc
 from etcd import kv_pb2, rpc_pb2
+from google.protobuf.message import Message
 from steersman._base.retry import Backoff
 from steersman._base.running_time import RunningTimeout
 from steersman._base.transport import Channel, ChannelOptions, open_channel
@@ -98,7 +99,7 @@ class _Member:
     """Stubs for one member of the store."""
 
     def __init__(self, channel: Channel) -> None:
-        def unary(path: str, request: Any, response: Any) -> Callable[..., Any]:
+        def unary(path: str, request: type[Message], response: type[Message]) -> Callable[..., Any]:
             method: Callable[..., Any] = channel.unary_unary(
                 f"/etcdserverpb.{path}",
                 request_serializer=request.SerializeToString,
@@ -141,12 +142,12 @@ class EtcdStorage(Storage):
                 return
         self._next_member(failed)
 
-    async def _call(self, method: Callable[[_Member], Callable[..., Any]], request: Any) -> Any:
+    async def _call(self, method: Callable[[_Member], Callable[..., Any]], request: Message) -> Any:
         """Make a call. It is repeated at the next member while the store elects a leader or restarts."""
         answer, _ = await self._repeat(method, request)
         return answer
 
-    async def _repeat(self, method: Callable[[_Member], Callable[..., Any]], request: Any) -> tuple[Any, bool]:
+    async def _repeat(self, method: Callable[[_Member], Callable[..., Any]], request: Message) -> tuple[Any, bool]:
         """Make a call like `_call`; also return whether an earlier attempt may have been carried out."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + CALL_TIMEOUT_S
@@ -261,7 +262,7 @@ class EtcdStorage(Storage):
         with suppress(Compacted):
             await self._call(_COMPACT, rpc_pb2.CompactionRequest(revision=revision))
 
-    async def _written(self, answer: Any, value: bytes, after: int) -> int:
+    async def _written(self, answer: rpc_pb2.TxnResponse, value: bytes, after: int) -> int:
         """Return the revision at which an earlier attempt of a transaction has written a value; 0 if none has.
 
         Such a transaction expects a revision of its key, so it can only succeed once. If it was carried out and the
@@ -293,14 +294,20 @@ class EtcdStorage(Storage):
         raise errors.StorageUnavailable("the store's answer to a write was lost; it may have been carried out")
 
     @staticmethod
-    def _raise_if_changed(replaced: Sequence[ReplaceKey], responses: Sequence[Any]) -> None:
+    def _raise_if_changed(replaced: Sequence[ReplaceKey], responses: Sequence[rpc_pb2.ResponseOp]) -> None:
         for each, response in zip(replaced, responses, strict=False):
             current = next((Stored(each.key, kv.value, kv.mod_revision) for kv in response.response_range.kvs), None)
             if (current.revision if current is not None else 0) != each.revision:
                 raise KeyChanged(each.key, current)
 
     def _raise_conflict(
-        self, key: str, revision: int, answer: Any, *, created: int = 0, replaced: Sequence[ReplaceKey] = ()
+        self,
+        key: str,
+        revision: int,
+        answer: rpc_pb2.TxnResponse,
+        *,
+        created: int = 0,
+        replaced: Sequence[ReplaceKey] = (),
     ) -> NoReturn:
         """Raise the error for a transaction that failed, from the present values that it returned."""
         own, *others = answer.responses
@@ -408,7 +415,7 @@ def _watch_request(prefix: str, start_revision: int) -> rpc_pb2.WatchRequest:
     return rpc_pb2.WatchRequest(create_request=create)
 
 
-def _storage_event(event: Any) -> StorageEvent:
+def _storage_event(event: kv_pb2.Event) -> StorageEvent:
     kv = event.kv
     return StorageEvent(kv.key.decode(), kv.value if event.type == kv_pb2.Event.PUT else None, kv.mod_revision)
 

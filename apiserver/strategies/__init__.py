@@ -24,6 +24,6 @@ def discover(families: Sequence[str] = (IPV4,)) -> list[tuple[Kind, Strategy]]:
     for module in pkgutil.iter_modules(__path__):
         members = inspect.getmembers(importlib.import_module(f"{__name__}.{module.name}"), inspect.isclass)
         for _, member in members:
-            if issubclass(member, Strategy) and member is not Strategy:
+            if issubclass(member, Strategy) and hasattr(member, "message"):
                 found[kinds.of(member.message).service] = member(families)
     return [(kind, found.get(kind.service, Strategy(families))) for kind in kinds.built_in()]

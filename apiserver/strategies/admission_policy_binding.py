@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import TypeVar
 
 from steersman.admissionregistration.v1.mutating_admission_policy_binding_pb2 import MutatingAdmissionPolicyBinding
 from steersman.admissionregistration.v1.validating_admission_policy_binding_pb2 import ValidatingAdmissionPolicyBinding
@@ -14,30 +14,36 @@ from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
 
+M = TypeVar("M", MutatingAdmissionPolicyBinding, ValidatingAdmissionPolicyBinding)
 
-class MutatingAdmissionPolicyBindingStrategy(Strategy):
+
+class _PolicyBindingStrategy(Strategy[M]):
     """Defaults and validation."""
 
-    message: ClassVar[type[Any]] = MutatingAdmissionPolicyBinding
-
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: M) -> object:
         return Binding.of(obj)
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: M) -> None:
         defaulting.binding(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: M) -> list[FieldViolation]:
         return validation.binding(obj)
 
 
-class ValidatingAdmissionPolicyBindingStrategy(MutatingAdmissionPolicyBindingStrategy):
-    """These also have actions."""
+class MutatingAdmissionPolicyBindingStrategy(_PolicyBindingStrategy[MutatingAdmissionPolicyBinding]):
+    """Bindings of mutating policies."""
+
+    message = MutatingAdmissionPolicyBinding
+
+
+class ValidatingAdmissionPolicyBindingStrategy(_PolicyBindingStrategy[ValidatingAdmissionPolicyBinding]):
+    """Bindings of validating policies, which also have actions."""
 
     message = ValidatingAdmissionPolicyBinding
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ValidatingAdmissionPolicyBinding) -> list[FieldViolation]:
         return validation.validating_binding(obj)

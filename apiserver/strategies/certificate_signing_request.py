@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
 from steersman.errors import FieldViolation
@@ -14,18 +14,18 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class CertificateSigningRequestStrategy(Strategy):
+class CertificateSigningRequestStrategy(Strategy[CertificateSigningRequest]):
     """Requests are immutable, and a decision or certificate cannot be removed."""
 
     message = CertificateSigningRequest
     fields: ClassVar = {"spec.signerName": lambda request: str(request.spec.signer_name)}
 
     @override
-    def prepare_update(self, new: Any, old: Any) -> None:
+    def prepare_update(self, new: CertificateSigningRequest, old: CertificateSigningRequest) -> None:
         new.spec.CopyFrom(old.spec)
 
     @override
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: CertificateSigningRequest, old: CertificateSigningRequest) -> None:
         # Approvals and denials are set by UpdateApproval only.
         kept = [each for each in old.status.conditions if each.type in validation.DECISIONS]
         added = [each for each in new.status.conditions if each.type not in validation.DECISIONS]
@@ -33,7 +33,7 @@ class CertificateSigningRequestStrategy(Strategy):
         new.status.conditions.extend([*kept, *added])
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: CertificateSigningRequest) -> list[FieldViolation]:
         return validation.request(obj)
 
     @override
@@ -41,7 +41,9 @@ class CertificateSigningRequestStrategy(Strategy):
         return path_part("metadata.name", name)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(
+        self, new: CertificateSigningRequest, old: CertificateSigningRequest
+    ) -> list[FieldViolation]:
         found = validation.conditions(new, old)
         if new.status.certificate != old.status.certificate:
             if old.status.certificate:
@@ -52,5 +54,5 @@ class CertificateSigningRequestStrategy(Strategy):
         return found
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: CertificateSigningRequest, old: CertificateSigningRequest) -> bool:
         return False

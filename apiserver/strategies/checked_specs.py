@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import blake2b
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import PodSpec
 
 T = TypeVar("T")
 
@@ -14,11 +17,11 @@ SPECS_MAX = 4096
 class CheckedSpecs(Generic[T]):
     """Remembers the specs in which a check has found nothing. It must depend on the spec alone."""
 
-    def __init__(self, check: Callable[[Any], list[T]]) -> None:
+    def __init__(self, check: Callable[[PodSpec], list[T]]) -> None:
         self._check = check
         self._faultless: dict[bytes, None] = {}
 
-    def check(self, spec: Any) -> list[T]:
+    def check(self, spec: PodSpec) -> list[T]:
         """Return what the check finds in a spec."""
         # Users choose the bytes, so the digest has to be one of cryptography.
         digest = blake2b(spec.SerializeToString(), digest_size=32).digest()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.certificates.v1.cluster_trust_bundle_pb2 import ClusterTrustBundle
 from steersman.errors import FieldViolation
@@ -14,14 +14,14 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class ClusterTrustBundleStrategy(Strategy):
+class ClusterTrustBundleStrategy(Strategy[ClusterTrustBundle]):
     """A bundle stays with its signer."""
 
     message = ClusterTrustBundle
     fields: ClassVar = {"spec.signerName": lambda bundle: str(bundle.spec.signer_name)}
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ClusterTrustBundle) -> list[FieldViolation]:
         return validation.bundle(obj)
 
     @override
@@ -30,10 +30,10 @@ class ClusterTrustBundleStrategy(Strategy):
         return path_part("metadata.name", name)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: ClusterTrustBundle, old: ClusterTrustBundle) -> list[FieldViolation]:
         same = new.spec.signer_name == old.spec.signer_name
         return [] if same else violation("spec.signerName", "field is immutable")
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: ClusterTrustBundle, old: ClusterTrustBundle) -> bool:
         return False

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.errors import FieldViolation
 from steersman.rules.validation.names import violation
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class ControllerRevisionStrategy(Strategy):
+class ControllerRevisionStrategy(Strategy[ControllerRevision]):
     """Validation; the data of a revision is immutable."""
 
     message = ControllerRevision
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ControllerRevision) -> list[FieldViolation]:
         return validation.controller_revision(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: ControllerRevision, old: ControllerRevision) -> list[FieldViolation]:
         return [] if new.data == old.data else violation("data", "field is immutable")

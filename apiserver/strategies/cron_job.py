@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.batch.v1.cron_job_pb2 import CronJob
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import job as defaulting
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class CronJobStrategy(Strategy):
+class CronJobStrategy(Strategy[CronJob]):
     """Defaults and validation."""
 
     message = CronJob
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: CronJob) -> None:
         defaulting.cron_job(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: CronJob) -> list[FieldViolation]:
         return validation.cron_job(obj)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import storage as defaulting
 from steersman.rules.validation.storage import storage_group as validation
@@ -14,21 +12,21 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class CSIDriverStrategy(Strategy):
+class CSIDriverStrategy(Strategy[CSIDriver]):
     """Defaults and validation."""
 
     message = CSIDriver
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: CSIDriver) -> None:
         defaulting.csi_driver(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: CSIDriver) -> list[FieldViolation]:
         return validation.csi_driver(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: CSIDriver, old: CSIDriver) -> list[FieldViolation]:
         return validation.csi_driver_update(new, old)
 
     @override

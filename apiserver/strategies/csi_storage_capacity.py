@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.validation.storage import storage_group as validation
 from steersman.storage.v1.csi_storage_capacity_pb2 import CSIStorageCapacity
@@ -12,15 +10,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class CSIStorageCapacityStrategy(Strategy):
+class CSIStorageCapacityStrategy(Strategy[CSIStorageCapacity]):
     """Validation."""
 
     message = CSIStorageCapacity
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: CSIStorageCapacity) -> list[FieldViolation]:
         return validation.storage_capacity(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: CSIStorageCapacity, old: CSIStorageCapacity) -> list[FieldViolation]:
         return validation.storage_capacity_update(new, old)

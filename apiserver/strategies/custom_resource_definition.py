@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import kinds_of
 from steersman.errors import FieldViolation
@@ -14,7 +12,7 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-def _expression_violations(obj: Any) -> list[FieldViolation]:
+def _expression_violations(obj: CustomResourceDefinition) -> list[FieldViolation]:
     """Return the errors in the expressions of the schemas, which are checked against the messages made of them."""
     found: list[FieldViolation] = []
     for kind in kinds_of(obj):
@@ -28,24 +26,24 @@ def _expression_violations(obj: Any) -> list[FieldViolation]:
     return found
 
 
-class CustomResourceDefinitionStrategy(Strategy):
+class CustomResourceDefinitionStrategy(Strategy[CustomResourceDefinition]):
     """Defaults, validation, and the messages that follow from the schemas."""
 
     message = CustomResourceDefinition
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: CustomResourceDefinition) -> None:
         super().prepare_create(obj)
         if custom_resource_definition.FINALIZER not in obj.metadata.finalizers:
             obj.metadata.finalizers.append(custom_resource_definition.FINALIZER)
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: CustomResourceDefinition) -> None:
         custom_resource_definition.default(obj)
         custom_resource_definition.complete_status(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: CustomResourceDefinition) -> list[FieldViolation]:
         return (
             custom_resource_definition.validate(obj)
             or custom_resource_definition.number_conflicts(obj)
@@ -53,13 +51,15 @@ class CustomResourceDefinitionStrategy(Strategy):
         )
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: CustomResourceDefinition, old: CustomResourceDefinition) -> list[FieldViolation]:
         return custom_resource_definition.validate_update(new, old)
 
     @override
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: CustomResourceDefinition, old: CustomResourceDefinition) -> None:
         custom_resource_definition.restore_protos(new, old)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(
+        self, new: CustomResourceDefinition, old: CustomResourceDefinition
+    ) -> list[FieldViolation]:
         return custom_resource_definition.validate_status(new)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import workload as defaulting
@@ -14,30 +12,30 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class DeploymentStrategy(Strategy):
+class DeploymentStrategy(Strategy[Deployment]):
     """Defaults and validation."""
 
     message = Deployment
     status_metadata = ("annotations",)
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Deployment) -> None:
         defaulting.deployment(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Deployment) -> list[FieldViolation]:
         return validation.deployment(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: Deployment, old: Deployment) -> list[FieldViolation]:
         return validation.selector_unchanged(new, old)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: Deployment, old: Deployment) -> list[FieldViolation]:
         return validation.deployment_status(new, old)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: Deployment, old: Deployment) -> bool:
         # The controller copies annotations to the new ReplicaSet, and writes the revision itself.
         return super().bumps_generation(new, old) or _copied_annotations(new) != _copied_annotations(old)
 

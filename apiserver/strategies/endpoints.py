@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.core.v1.endpoints_pb2 import Endpoints
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import networking as defaulting
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class EndpointsStrategy(Strategy):
+class EndpointsStrategy(Strategy[Endpoints]):
     """Defaults and validation."""
 
     message = Endpoints
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Endpoints) -> None:
         defaulting.endpoints(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Endpoints) -> list[FieldViolation]:
         return validation.endpoints(obj)

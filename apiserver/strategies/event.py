@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.core.v1.event_pb2 import Event
 from steersman.errors import FieldViolation
@@ -12,7 +12,7 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class EventStrategy(Strategy):
+class EventStrategy(Strategy[Event]):
     """Field selectors, and validation."""
 
     message = Event
@@ -29,5 +29,5 @@ class EventStrategy(Strategy):
     }
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Event) -> list[FieldViolation]:
         return validation.core(obj)

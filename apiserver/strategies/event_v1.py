@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
+from google.protobuf.message import Message
 from steersman.core.v1.event_pb2 import Event as CoreEvent
 from steersman.errors import FieldViolation
 from steersman.events.v1.event_pb2 import Event
@@ -32,7 +33,7 @@ _NAMES = (
 )
 
 
-def _renamed(source: Any, target: Any, names: dict[str, str]) -> bytes:
+def _renamed(source: Message, target: Message, names: dict[str, str]) -> bytes:
     for field, value in source.ListFields():
         name = names[field.name]
         if field.message_type is None:
@@ -56,7 +57,7 @@ def to_stored(data: bytes) -> bytes:
     return _renamed(Event.FromString(data), CoreEvent(), {here: core for core, here in _NAMES})
 
 
-class EventV1Strategy(Strategy):
+class EventV1Strategy(Strategy[Event]):
     """Stored as Events of the core group."""
 
     message = Event
@@ -73,13 +74,13 @@ class EventV1Strategy(Strategy):
     }
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Event) -> list[FieldViolation]:
         return validation.place(obj)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: Event) -> list[FieldViolation]:
         return validation.created(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: Event, old: Event) -> list[FieldViolation]:
         return validation.event_update(new, old)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import HorizontalPodAutoscaler
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import autoscaling as defaulting
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class HorizontalPodAutoscalerStrategy(Strategy):
+class HorizontalPodAutoscalerStrategy(Strategy[HorizontalPodAutoscaler]):
     """Defaults and validation."""
 
     message = HorizontalPodAutoscaler
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: HorizontalPodAutoscaler) -> None:
         defaulting.autoscaler(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: HorizontalPodAutoscaler) -> list[FieldViolation]:
         return validation.autoscaler(obj)

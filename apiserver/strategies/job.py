@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.batch.v1.job_pb2 import Job
 from steersman.errors import FieldViolation
@@ -14,7 +14,7 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class JobStrategy(Strategy):
+class JobStrategy(Strategy[Job]):
     """Generates a selector that is unique to the job, unless the user sets one."""
 
     message = Job
@@ -22,11 +22,11 @@ class JobStrategy(Strategy):
     fields: ClassVar = {"status.successful": lambda obj: str(obj.status.succeeded)}
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Job) -> None:
         defaulting.job(obj)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: Job) -> None:
         obj.ClearField("status")
         spec = obj.spec
         if spec.manual_selector:
@@ -46,19 +46,19 @@ class JobStrategy(Strategy):
             spec.selector.match_labels[validation.UID_LABEL] = uid
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Job) -> list[FieldViolation]:
         return validation.job(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: Job, old: Job) -> list[FieldViolation]:
         return validation.job_update(new, old)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: Job, old: Job) -> list[FieldViolation]:
         return job_status.update(new, old)
 
     @override
-    def warnings(self, obj: Any) -> list[str]:
+    def warnings(self, obj: Job) -> list[str]:
         found = super().warnings(obj)
         return (
             [*found, "spec.scheduling: has no effect, pods are scheduled individually"]

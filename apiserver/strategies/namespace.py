@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.errors import FieldViolation
@@ -27,7 +27,7 @@ def finalizer_violations(namespace: Namespace, *, allowed: Iterable[str] = ()) -
     ]
 
 
-class NamespaceStrategy(Strategy):
+class NamespaceStrategy(Strategy[Namespace]):
     """Sets the phase, the finalizer and the name label."""
 
     message = Namespace
@@ -38,28 +38,28 @@ class NamespaceStrategy(Strategy):
     }
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Namespace) -> None:
         obj.metadata.labels[NAME_LABEL] = obj.metadata.name
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: Namespace) -> None:
         obj.status.Clear()
         obj.status.phase = "Active"
         if FINALIZER not in obj.spec.finalizers:
             obj.spec.finalizers.append(FINALIZER)
 
     @override
-    def prepare_update(self, new: Any, old: Any) -> None:
+    def prepare_update(self, new: Namespace, old: Namespace) -> None:
         # Finalize changes the finalizers. Released controllers remove theirs by an update of a terminating namespace.
         if not (old.metadata.HasField("deletion_timestamp") and new.HasField("spec")):
             new.spec.CopyFrom(old.spec)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: Namespace) -> list[FieldViolation]:
         return finalizer_violations(obj)
 
     @override
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: Namespace, old: Namespace) -> None:
         if new.metadata.HasField("deletion_timestamp"):
             new.status.phase = "Terminating"
 
@@ -68,5 +68,5 @@ class NamespaceStrategy(Strategy):
         return names.label_1123("metadata.name", name)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: Namespace, old: Namespace) -> bool:
         return False

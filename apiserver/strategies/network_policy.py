@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.networking.v1.network_policy_pb2 import NetworkPolicy
 from steersman.rules.defaults import networking as defaulting
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class NetworkPolicyStrategy(Strategy):
+class NetworkPolicyStrategy(Strategy[NetworkPolicy]):
     """Defaults and validation."""
 
     message = NetworkPolicy
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: NetworkPolicy) -> None:
         defaulting.network_policy(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: NetworkPolicy) -> list[FieldViolation]:
         return validation.network_policy(obj)

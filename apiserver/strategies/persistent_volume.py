@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import volume as defaulting
@@ -16,30 +14,30 @@ from apiserver.registry.strategy import Strategy
 PROTECTION = "kubernetes.io/pv-protection"
 
 
-class PersistentVolumeStrategy(Strategy):
+class PersistentVolumeStrategy(Strategy[PersistentVolume]):
     """Defaults and validation."""
 
     message = PersistentVolume
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: PersistentVolume) -> None:
         defaulting.volume(obj)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: PersistentVolume) -> None:
         obj.ClearField("status")
         obj.status.phase = "Pending"
         if PROTECTION not in obj.metadata.finalizers:
             obj.metadata.finalizers.append(PROTECTION)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: PersistentVolume) -> list[FieldViolation]:
         return validation.volume(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: PersistentVolume, old: PersistentVolume) -> list[FieldViolation]:
         return validation.volume_update(new, old)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: PersistentVolume, old: PersistentVolume) -> bool:
         return False

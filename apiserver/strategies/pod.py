@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import attrgetter
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import FieldViolation
@@ -23,7 +23,7 @@ from apiserver.strategies.checked_specs import CheckedSpecs
 FINISHED = ("Succeeded", "Failed")
 
 
-class PodStrategy(Strategy):
+class PodStrategy(Strategy[Pod]):
     """Graceful deletion, mostly immutable specs, and an index by node."""
 
     message = Pod
@@ -47,15 +47,15 @@ class PodStrategy(Strategy):
         self._qos_classes = SpecCache[str]()
 
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: Pod) -> object:
         return references_of(obj)
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Pod) -> None:
         defaulting.pod(obj.spec)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: Pod) -> None:
         obj.ClearField("status")
         spec, status = obj.spec, obj.status
         status.phase = "Pending"
@@ -69,32 +69,32 @@ class PodStrategy(Strategy):
         defaulting.label_keys(obj)
 
     @override
-    def prepare_status_update(self, new: Any, old: Any) -> None:
+    def prepare_status_update(self, new: Pod, old: Pod) -> None:
         new.status.qos_class = old.status.qos_class
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Pod) -> list[FieldViolation]:
         return validation.of_object(obj) + self._violations.check(obj.spec)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: Pod) -> list[FieldViolation]:
         return validation.created(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: Pod, old: Pod) -> list[FieldViolation]:
         return validation.validate_update(new, old)
 
     @override
-    def warnings(self, obj: Any) -> list[str]:
+    def warnings(self, obj: Pod) -> list[str]:
         return self._warnings.check(obj.spec)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: Pod, old: Pod) -> bool:
         # Only a binding changes the node. As in Kubernetes, it does not count as a change of the desired state.
         return new.spec.node_name == old.spec.node_name and super().bumps_generation(new, old)
 
     @override
-    def grace_period_s(self, obj: Any, requested_s: int | None) -> int:
+    def grace_period_s(self, obj: Pod, requested_s: int | None) -> int:
         if not obj.spec.node_name or obj.status.phase in FINISHED:
             # No container runs.
             return 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
 from steersman.errors import FieldViolation
@@ -14,7 +14,7 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class PodCertificateRequestStrategy(Strategy):
+class PodCertificateRequestStrategy(Strategy[PodCertificateRequest]):
     """Requests are immutable, and so are their answers."""
 
     message = PodCertificateRequest
@@ -26,21 +26,21 @@ class PodCertificateRequestStrategy(Strategy):
     }
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: PodCertificateRequest) -> None:
         defaults.pod_request(obj)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: PodCertificateRequest) -> list[FieldViolation]:
         return validation.request(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: PodCertificateRequest, old: PodCertificateRequest) -> list[FieldViolation]:
         return [] if new.spec == old.spec else violation("spec", "field is immutable")
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: PodCertificateRequest, old: PodCertificateRequest) -> list[FieldViolation]:
         return validation.answer(new, old)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: PodCertificateRequest, old: PodCertificateRequest) -> bool:
         return False

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.core.v1.pod_template_pb2 import PodTemplate
 from steersman.errors import FieldViolation
 from steersman.rules.defaults.pod import pod_spec
@@ -13,23 +11,23 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class PodTemplateStrategy(Strategy):
+class PodTemplateStrategy(Strategy[PodTemplate]):
     """Pod templates have no spec. Their generation counts changes of the template."""
 
     message = PodTemplate
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: PodTemplate) -> None:
         pod_spec(obj.template.spec)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: PodTemplate) -> None:
         obj.metadata.generation = 1
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: PodTemplate) -> list[FieldViolation]:
         return validation.template("template", obj.template)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
-        return bool(new.template != old.template)
+    def bumps_generation(self, new: PodTemplate, old: PodTemplate) -> bool:
+        return new.template != old.template

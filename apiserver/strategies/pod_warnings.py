@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.message import Message
 from steersman.messages.codec import is_map
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import FieldDescriptor
+    from steersman.core.v1.pod_pb2 import PodSpec
 
 _LINUX = "every node runs Linux"
 _FILE_OWNER = "the files belong to root"
@@ -54,12 +58,12 @@ SUPPORTED_VOLUMES = frozenset(
 )
 
 
-def warnings(spec: Any) -> list[str]:
+def warnings(spec: PodSpec) -> list[str]:
     """Return a warning for each field of a pod's spec that is set and has no effect."""
     return list(_walk(spec, "spec"))
 
 
-def _walk(message: Any, path: str) -> Iterator[str]:
+def _walk(message: Message, path: str) -> Iterator[str]:
     name = message.DESCRIPTOR.name
     for field, value in message.ListFields():
         if not _may_warn(field):
@@ -79,9 +83,9 @@ def _walk(message: Any, path: str) -> Iterator[str]:
 
 
 @cache
-def _may_warn(field: Any) -> bool:
+def _may_warn(field: FieldDescriptor) -> bool:
     """Return whether a field, or any field inside of it, can be without effect."""
-    owner = field.containing_type.name
+    owner = field.containing_type.name if field.containing_type else ""
     if any(key[:2] == (owner, field.name) for key in (*WITHOUT_EFFECT, *VALUES_WITHOUT_EFFECT)):
         return True
     if owner == "VolumeSource" and field.name not in SUPPORTED_VOLUMES:

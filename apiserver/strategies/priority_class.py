@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import limits as defaulting
 from steersman.rules.validation import limits as validation
@@ -14,30 +12,30 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class PriorityClassStrategy(Strategy):
+class PriorityClassStrategy(Strategy[PriorityClass]):
     """The value of a class is immutable."""
 
     message = PriorityClass
 
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: PriorityClass) -> object:
         """Return the class if it is the default one."""
         return obj if obj.global_default else None
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: PriorityClass) -> None:
         obj.metadata.generation = 1
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: PriorityClass) -> None:
         defaulting.priority_class(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: PriorityClass) -> list[FieldViolation]:
         return validation.priority_class(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: PriorityClass, old: PriorityClass) -> list[FieldViolation]:
         found: list[FieldViolation] = []
         if new.value != old.value:
             found += violation("value", f"may not change from {old.value}")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.errors import FieldViolation
@@ -13,24 +13,24 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class ReplicaSetStrategy(Strategy):
+class ReplicaSetStrategy(Strategy[ReplicaSet]):
     """Defaults and validation."""
 
     message = ReplicaSet
     fields: ClassVar = {"status.replicas": lambda obj: str(obj.status.replicas)}
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: ReplicaSet) -> None:
         defaulting.replica_set(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ReplicaSet) -> list[FieldViolation]:
         return validation.replica_set(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: ReplicaSet, old: ReplicaSet) -> list[FieldViolation]:
         return validation.selector_unchanged(new, old)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: ReplicaSet, old: ReplicaSet) -> list[FieldViolation]:
         return validation.replica_set_status(new, old)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
 from steersman.errors import FieldViolation
@@ -13,7 +13,7 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class ReplicationControllerStrategy(Strategy):
+class ReplicationControllerStrategy(Strategy[ReplicationController]):
     """Defaults and validation."""
 
     message = ReplicationController
@@ -21,13 +21,13 @@ class ReplicationControllerStrategy(Strategy):
     fields: ClassVar = {"status.replicas": lambda obj: str(obj.status.replicas)}
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: ReplicationController) -> None:
         defaulting.replication_controller(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ReplicationController) -> list[FieldViolation]:
         return validation.replication_controller(obj)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: ReplicationController, old: ReplicationController) -> list[FieldViolation]:
         return validation.replica_set_status(new, old)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.core.v1.resource_quota_pb2 import ResourceQuota
 from steersman.errors import FieldViolation
 from steersman.rules.validation import limits as validation
@@ -13,17 +11,17 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class ResourceQuotaStrategy(Strategy):
+class ResourceQuotaStrategy(Strategy[ResourceQuota]):
     """The scopes of a quota are immutable, its limits are not."""
 
     message = ResourceQuota
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ResourceQuota) -> list[FieldViolation]:
         return validation.resource_quota(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: ResourceQuota, old: ResourceQuota) -> list[FieldViolation]:
         found: list[FieldViolation] = []
         if new.spec.scopes != old.spec.scopes:
             found += violation("spec.scopes", "field is immutable")
@@ -32,5 +30,5 @@ class ResourceQuotaStrategy(Strategy):
         return found
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
+    def bumps_generation(self, new: ResourceQuota, old: ResourceQuota) -> bool:
         return False

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import TypeVar
 
 from steersman.errors import FieldViolation
 from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
@@ -16,18 +16,20 @@ from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
 
+M = TypeVar("M", RoleBinding, ClusterRoleBinding)
 
-class RoleStrategy(Strategy):
+
+class RoleStrategy(Strategy[Role]):
     """Roles have rules for resources only."""
 
     message = Role
 
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: Role) -> object:
         return obj
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Role) -> list[FieldViolation]:
         return validation.rules("rules", obj.rules, paths=False)
 
     @override
@@ -35,17 +37,17 @@ class RoleStrategy(Strategy):
         return validation.name("metadata.name", name)
 
 
-class ClusterRoleStrategy(Strategy):
+class ClusterRoleStrategy(Strategy[ClusterRole]):
     """ClusterRoles also have rules for URLs, and can aggregate others."""
 
     message = ClusterRole
 
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: ClusterRole) -> object:
         return obj
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ClusterRole) -> list[FieldViolation]:
         found = validation.rules("rules", obj.rules, paths=True)
         if obj.HasField("aggregation_rule"):
             found += validation.aggregation("aggregationRule", obj.aggregation_rule)
@@ -56,25 +58,23 @@ class ClusterRoleStrategy(Strategy):
         return validation.name("metadata.name", name)
 
 
-class RoleBindingStrategy(Strategy):
+class _BindingStrategy(Strategy[M]):
     """The role of a binding is immutable."""
 
-    message: ClassVar[type[Any]] = RoleBinding
-
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: M) -> object:
         return obj
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: M) -> None:
         defaulting.binding(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: M) -> list[FieldViolation]:
         return validation.binding(obj, namespaced=isinstance(obj, RoleBinding))
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: M, old: M) -> list[FieldViolation]:
         if new.role_ref != old.role_ref:
             return violation("roleRef", "may not change: delete the binding and create a new one")
         return []
@@ -84,7 +84,13 @@ class RoleBindingStrategy(Strategy):
         return validation.name("metadata.name", name)
 
 
-class ClusterRoleBindingStrategy(RoleBindingStrategy):
-    """The same rules for ClusterRoleBindings."""
+class RoleBindingStrategy(_BindingStrategy[RoleBinding]):
+    """Bindings in a namespace."""
+
+    message = RoleBinding
+
+
+class ClusterRoleBindingStrategy(_BindingStrategy[ClusterRoleBinding]):
+    """Bindings for the whole cluster."""
 
     message = ClusterRoleBinding

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.node.v1.runtime_class_pb2 import RuntimeClass
 from steersman.rules.validation import runtime_class as validation
@@ -13,15 +11,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class RuntimeClassStrategy(Strategy):
+class RuntimeClassStrategy(Strategy[RuntimeClass]):
     """Validation."""
 
     message = RuntimeClass
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: RuntimeClass) -> list[FieldViolation]:
         return validation.runtime_class(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: RuntimeClass, old: RuntimeClass) -> list[FieldViolation]:
         return [] if new.handler == old.handler else violation("handler", "field is immutable")

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import ClassVar
 
-from steersman.core.v1.service_pb2 import Service
+from steersman.core.v1.service_pb2 import Service, ServiceSpec
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import service as defaulting
 from steersman.rules.services import ip_families
@@ -18,7 +18,7 @@ from apiserver.registry.strategy import AllocationRequest, Strategy
 _WITH_NODE_PORTS = ("NodePort", "LoadBalancer")
 
 
-class ServiceStrategy(Strategy):
+class ServiceStrategy(Strategy[Service]):
     """Allocates a cluster IP and node ports where the type of the Service needs them."""
 
     message = Service
@@ -28,17 +28,17 @@ class ServiceStrategy(Strategy):
     }
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: Service) -> None:
         defaulting.service(obj)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: Service) -> None:
         super().prepare_create(obj)
         defaulting.service(obj)
         ip_families.complete(obj.spec, None, self.families)
 
     @override
-    def prepare_update(self, new: Any, old: Any) -> None:
+    def prepare_update(self, new: Service, old: Service) -> None:
         # Allocated values stay if the update leaves them out, and are released if the type no longer has them.
         if new.spec.type == "ExternalName":
             new.spec.ClearField("cluster_ip")
@@ -60,22 +60,22 @@ class ServiceStrategy(Strategy):
                 port.node_port = 0
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: Service) -> list[FieldViolation]:
         return validation.validate(obj)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: Service) -> list[FieldViolation]:
         return ip_families.unavailable(obj.spec, self.families)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: Service, old: Service) -> list[FieldViolation]:
         found = validation.validate_update(new, old)
         if (new.spec.ip_family_policy, new.spec.ip_families) != (old.spec.ip_family_policy, old.spec.ip_families):
             found += ip_families.unavailable(new.spec, self.families)
         return found
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: Service, old: Service) -> list[FieldViolation]:
         return validation.status(new)
 
     @override
@@ -83,7 +83,7 @@ class ServiceStrategy(Strategy):
         return names.label_1035("metadata.name", name)
 
     @override
-    def needed_allocations(self, obj: Any, old: Any | None) -> list[AllocationRequest]:
+    def needed_allocations(self, obj: Service, old: Service | None) -> list[AllocationRequest]:
         holds = set(self.held_allocations(old)) if old is not None else set()
         spec = obj.spec
         needed: list[AllocationRequest] = []
@@ -109,7 +109,7 @@ class ServiceStrategy(Strategy):
         return needed
 
     @override
-    def held_allocations(self, obj: Any) -> list[tuple[str, str]]:
+    def held_allocations(self, obj: Service) -> list[tuple[str, str]]:
         taken: list[tuple[str, str]] = []
         if obj.spec.cluster_ip != "None":
             taken += [(CLUSTER_IPS, address) for address in obj.spec.cluster_ips]
@@ -117,7 +117,7 @@ class ServiceStrategy(Strategy):
         return [*taken, *((NODE_PORTS, str(port)) for port in ports)]
 
 
-def _drop_unneeded(new: Any, old: Any) -> None:
+def _drop_unneeded(new: ServiceSpec, old: ServiceSpec) -> None:
     """Clear fields that the new type does not have. Those that the update sets stay, and fail the validation."""
     balanced = new.type == "LoadBalancer"
     outside = balanced or new.type == "NodePort" or bool(new.external_ips)
@@ -131,21 +131,21 @@ def _drop_unneeded(new: Any, old: Any) -> None:
             new.ClearField(name)
 
 
-def _has_node_ports(spec: Any) -> bool:
+def _has_node_ports(spec: ServiceSpec) -> bool:
     """Return whether the Service has node ports."""
     return bool(spec.type == "NodePort" or (spec.type == "LoadBalancer" and spec.allocate_load_balancer_node_ports))
 
 
-def _has_health_check(spec: Any) -> bool:
+def _has_health_check(spec: ServiceSpec) -> bool:
     """Return whether load balancers ask every node for the Service's endpoints there."""
-    return bool(spec.type == "LoadBalancer" and spec.external_traffic_policy == "Local")
+    return spec.type == "LoadBalancer" and spec.external_traffic_policy == "Local"
 
 
-def _put_health_check_port(service: Any, port: str) -> None:
+def _put_health_check_port(service: Service, port: str) -> None:
     service.spec.health_check_node_port = int(port)
 
 
-def _put_address(service: Any, address: str) -> None:
+def _put_address(service: Service, address: str) -> None:
     service.spec.cluster_ips.append(address)
     service.spec.cluster_ip = service.spec.cluster_ips[0]
 
@@ -154,5 +154,5 @@ class _PutNodePort:
     def __init__(self, index: int) -> None:
         self._index = index
 
-    def __call__(self, service: Any, port: str) -> None:
+    def __call__(self, service: Service, port: str) -> None:
         service.spec.ports[self._index].node_port = int(port)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.apps.v1.stateful_set_pb2 import StatefulSet
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import workload as defaulting
@@ -14,28 +12,28 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class StatefulSetStrategy(Strategy):
+class StatefulSetStrategy(Strategy[StatefulSet]):
     """Defaults and validation."""
 
     message = StatefulSet
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: StatefulSet) -> None:
         defaulting.stateful_set(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: StatefulSet) -> list[FieldViolation]:
         return validation.stateful_set(obj)
 
     @override
-    def validate_create(self, obj: Any) -> list[FieldViolation]:
+    def validate_create(self, obj: StatefulSet) -> list[FieldViolation]:
         # The names of the pods begin with it, and must be DNS labels.
         return names.label_1123("metadata.name", obj.metadata.name)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: StatefulSet, old: StatefulSet) -> list[FieldViolation]:
         return validation.stateful_set_update(new, old)
 
     @override
-    def validate_status_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_status_update(self, new: StatefulSet, old: StatefulSet) -> list[FieldViolation]:
         return validation.stateful_set_status(new, old)

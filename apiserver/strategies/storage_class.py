@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.defaults import storage as defaulting
 from steersman.rules.validation.storage import storage_group as validation
@@ -13,19 +11,19 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class StorageClassStrategy(Strategy):
+class StorageClassStrategy(Strategy[StorageClass]):
     """Defaults and validation."""
 
     message = StorageClass
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: StorageClass) -> None:
         defaulting.storage_class(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: StorageClass) -> list[FieldViolation]:
         return validation.storage_class(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: StorageClass, old: StorageClass) -> list[FieldViolation]:
         return validation.storage_class_update(new, old)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from steersman.admissionregistration.v1.validating_admission_policy_pb2 import ValidatingAdmissionPolicy
 from steersman.errors import FieldViolation
@@ -16,43 +16,43 @@ if TYPE_CHECKING:
     from steersman.rules.admission.validating_policy import ValidatingPolicy
 
 
-class ValidatingAdmissionPolicyStrategy(Strategy):
+class ValidatingAdmissionPolicyStrategy(Strategy[ValidatingAdmissionPolicy]):
     """Defaults and validation."""
 
     message = ValidatingAdmissionPolicy
     status_metadata = ()
 
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: ValidatingAdmissionPolicy) -> object:
         return _compiled(obj)
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: ValidatingAdmissionPolicy) -> None:
         defaulting.policy(obj)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: ValidatingAdmissionPolicy) -> None:
         super().prepare_create(obj)
         _check_types(obj, generation=1)
 
     @override
-    def prepare_update(self, new: Any, old: Any) -> None:
+    def prepare_update(self, new: ValidatingAdmissionPolicy, old: ValidatingAdmissionPolicy) -> None:
         if new.spec != old.spec:
             _check_types(new, generation=old.metadata.generation + 1)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: ValidatingAdmissionPolicy) -> list[FieldViolation]:
         return validation.validating_policy(obj)
 
 
-def _compiled(obj: Any) -> ValidatingPolicy:
+def _compiled(obj: ValidatingAdmissionPolicy) -> ValidatingPolicy:
     # Loads the engine.
     from steersman.rules.admission.validating_policy import ValidatingPolicy
 
     return ValidatingPolicy(obj)
 
 
-def _check_types(obj: Any, generation: int) -> None:
+def _check_types(obj: ValidatingAdmissionPolicy, generation: int) -> None:
     """Write the warnings of the type checker into the status."""
     obj.ClearField("status")
     obj.status.observed_generation = generation

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.validation.storage import storage_group as validation
 from steersman.storage.v1.volume_attributes_class_pb2 import VolumeAttributesClass
@@ -12,15 +10,15 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class VolumeAttributesClassStrategy(Strategy):
+class VolumeAttributesClassStrategy(Strategy[VolumeAttributesClass]):
     """Validation."""
 
     message = VolumeAttributesClass
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: VolumeAttributesClass) -> list[FieldViolation]:
         return validation.attributes_class(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: VolumeAttributesClass, old: VolumeAttributesClass) -> list[FieldViolation]:
         return validation.attributes_class_update(new, old)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.errors import FieldViolation
 from steersman.rules.validation.storage import snapshot as validation
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot
@@ -12,16 +10,16 @@ from typing_extensions import override
 from apiserver.registry.strategy import Strategy
 
 
-class VolumeSnapshotStrategy(Strategy):
+class VolumeSnapshotStrategy(Strategy[VolumeSnapshot]):
     """Validation."""
 
     message = VolumeSnapshot
     status_metadata = ()
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: VolumeSnapshot) -> list[FieldViolation]:
         return validation.snapshot(obj)
 
     @override
-    def validate_update(self, new: Any, old: Any) -> list[FieldViolation]:
+    def validate_update(self, new: VolumeSnapshot, old: VolumeSnapshot) -> list[FieldViolation]:
         return validation.snapshot_update(new, old)

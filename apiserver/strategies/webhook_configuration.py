@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import TypeVar
 
 from steersman.admissionregistration.v1.mutating_webhook_configuration_pb2 import MutatingWebhookConfiguration
 from steersman.admissionregistration.v1.validating_webhook_configuration_pb2 import ValidatingWebhookConfiguration
@@ -13,37 +13,43 @@ from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
 
+M = TypeVar("M", MutatingWebhookConfiguration, ValidatingWebhookConfiguration)
 
-class MutatingWebhookConfigurationStrategy(Strategy):
+
+class _ConfigurationStrategy(Strategy[M]):
     """Defaults and validation."""
 
-    message: ClassVar[type[Any]] = MutatingWebhookConfiguration
-
     @override
-    def cache_data(self, obj: Any) -> Any:
+    def cache_data(self, obj: M) -> object:
         # Loads the engine.
         from steersman.rules.admission.webhook import Webhook
 
         return Webhook.all_of(obj)
 
     @override
-    def prepare_create(self, obj: Any) -> None:
+    def prepare_create(self, obj: M) -> None:
         obj.metadata.generation = 1
 
     @override
-    def default(self, obj: Any) -> None:
+    def default(self, obj: M) -> None:
         defaulting.webhooks(obj)
 
     @override
-    def validate(self, obj: Any) -> list[FieldViolation]:
+    def validate(self, obj: M) -> list[FieldViolation]:
         return validation.configuration(obj)
 
     @override
-    def bumps_generation(self, new: Any, old: Any) -> bool:
-        return bool(new.webhooks != old.webhooks)
+    def bumps_generation(self, new: M, old: M) -> bool:
+        return new.webhooks != old.webhooks
 
 
-class ValidatingWebhookConfigurationStrategy(MutatingWebhookConfigurationStrategy):
-    """The same for validating webhooks."""
+class MutatingWebhookConfigurationStrategy(_ConfigurationStrategy[MutatingWebhookConfiguration]):
+    """Mutating webhooks."""
+
+    message = MutatingWebhookConfiguration
+
+
+class ValidatingWebhookConfigurationStrategy(_ConfigurationStrategy[ValidatingWebhookConfiguration]):
+    """Validating webhooks."""
 
     message = ValidatingWebhookConfiguration

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any
 
 import structlog
 from google.protobuf.message import DecodeError
@@ -50,7 +49,7 @@ class WatchCache:
         entry_of: Callable[[Stored], CacheEntry],
         freshness: RevisionReader,
         indexed_fields: tuple[str, ...] = (),
-        sleep: Callable[[float], Any] = asyncio.sleep,
+        sleep: Callable[[float], Awaitable[object]] = asyncio.sleep,
     ) -> None:
         """Create an empty cache; `run()` fills it.
 

@@ -9,13 +9,13 @@ import random
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import PodPortForwardRequest, PodPortForwardResponse, PodPortForwardStart
 from steersman.core.v1.service_pb2 import Service
-from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
 from steersman.rules.selectors import of_map
 from steersman.rules.services.endpoints import takes_requests
 from steersman.streams.connection import Connection, Forward
@@ -24,6 +24,9 @@ from steersman.streams.duplex import Duplex
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1.webhook_client_config_pb2 import WebhookClientConfig
 
 _PORT_FORWARD = "/steersman.nodeagent.v1.Streams/PortForward"
 _SERVICE_LABEL = "kubernetes.io/service-name"
@@ -61,7 +64,7 @@ class ServerFinder:
         self._source = source
 
     @asynccontextmanager
-    async def find(self, config: Any) -> AsyncIterator[Server]:
+    async def find(self, config: WebhookClientConfig) -> AsyncIterator[Server]:
         """Return the server of a `WebhookClientConfig`, which can be reached while the context lasts.
 
         Raises:
@@ -81,7 +84,7 @@ class ServerFinder:
         async with Forward(lambda: self._dial(endpoint, port), address="127.0.0.1", port=0) as local:
             yield Server("127.0.0.1", local, name, path)
 
-    def _endpoint(self, namespace: str, name: str, port: int) -> tuple[Any, int]:
+    def _endpoint(self, namespace: str, name: str, port: int) -> tuple[Endpoint, int]:
         """Return a ready endpoint of a Service, and its port."""
         shown = f"Service {namespace}/{name}"
         entry = self._services.cache.get(self._services.key(namespace, name))
@@ -101,7 +104,7 @@ class ServerFinder:
             raise NoServer(f"{shown} has no pod that is ready")
         return self._source.choice(found)
 
-    def _dial(self, endpoint: Any, port: int) -> Connection:
+    def _dial(self, endpoint: Endpoint, port: int) -> Connection:
         pod = endpoint.target_ref
         entry = self._nodes.cache.get(self._nodes.key("", endpoint.node_name))
         address = address_of(Node.FromString(entry.data)) if entry is not None else ""

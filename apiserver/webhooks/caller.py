@@ -6,7 +6,7 @@ import asyncio
 import ssl
 from collections.abc import Awaitable, Callable
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc
 from google.protobuf.message import Message
@@ -15,6 +15,9 @@ from steersman.server.tls import TLSFileError, client_context
 
 from apiserver import http_client
 from apiserver.webhooks.addresses import NoServer, Server, ServerFinder
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1.webhook_client_config_pb2 import WebhookClientConfig
 
 RESPONSE_BYTES_MAX = 3 * 1024 * 1024
 
@@ -76,7 +79,9 @@ class WebhookCaller:
         self._finder = finder
         self.new_uid = new_uid
 
-    async def exchange(self, config: Any, timeout_s: float, exchange: Callable[[WebhookServer], Awaitable[T]]) -> T:
+    async def exchange(
+        self, config: WebhookClientConfig, timeout_s: float, exchange: Callable[[WebhookServer], Awaitable[T]]
+    ) -> T:
         """Run an exchange with the server of a `WebhookClientConfig`, and return its result.
 
         Raises:

@@ -4,18 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.rules.quota import pod_amounts
 
 from apiserver import errors
 
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1.pod_pb2 import Pod
+
 PODS = "pods"
 Amounts = Mapping[str, Decimal]
 
 
-def pod_requests(pod: Any) -> Amounts:
+def pod_requests(pod: Pod) -> Amounts:
     """Return the resources that a pod requests, and one of the node's pods."""
     return {
         **{name: amount for name, amount in pod_amounts(pod.spec, "requests").items() if amount > 0},
@@ -23,7 +27,7 @@ def pod_requests(pod: Any) -> Amounts:
     }
 
 
-def allocatable_of(node: Any) -> Amounts:
+def allocatable_of(node: Node) -> Amounts:
     """Return a node's allocatable resources; empty if it has not reported them yet."""
     return {name: _parse(amount.value) for name, amount in node.status.allocatable.items()}
 

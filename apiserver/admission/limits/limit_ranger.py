@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
-from steersman.core.v1.limit_range_pb2 import LimitRange
+from steersman.core.v1.limit_range_pb2 import LimitRange, LimitRangeItem
+from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules import quota
 from steersman.rules.pods.qos import qos_class
 from typing_extensions import override
@@ -16,6 +17,11 @@ from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.cache import WatchCache
+
+if TYPE_CHECKING:
+    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+    from steersman.core.v1.pod_pb2 import PodSpec
+    from steersman.messages.types import Quantity
 
 Amounts = dict[str, Decimal]
 
@@ -34,9 +40,8 @@ class LimitRanger(AdmissionPlugin):
         return (self._ranges.cache,)
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
-        kind = write.kind.kind
-        if write.operation == UPDATE and (write.old is None or _has_same_resources(kind, write.obj, write.old)):
+    async def admit(self, write: WriteAttributes[Pod | PersistentVolumeClaim]) -> None:
+        if write.operation == UPDATE and (write.old is None or _has_same_resources(write.obj, write.old)):
             return
         prefix = self._ranges.key(write.obj.metadata.namespace, "")
         cache = self._ranges.cache
@@ -45,13 +50,13 @@ class LimitRanger(AdmissionPlugin):
             if entry is None:
                 continue
             limits = LimitRange.FromString(entry.data)
-            if kind == "Pod" and write.operation == CREATE:
+            if isinstance(write.obj, Pod) and write.operation == CREATE:
                 for item in limits.spec.limits:
                     if item.type == "Container":
                         set_defaults(write.obj.spec, item)
                 # The QoS class depends on requests and limits.
                 write.obj.status.qos_class = qos_class(write.obj.spec)
-            violations = list(_violations(kind, write.obj, limits))
+            violations = list(_violations(write.obj, limits))
             if violations:
                 name = write.obj.metadata.name or write.obj.metadata.generate_name
                 raise errors.AdmissionDenied(
@@ -59,14 +64,14 @@ class LimitRanger(AdmissionPlugin):
                 )
 
 
-def _has_same_resources(kind: str, new: Any, old: Any) -> bool:
-    if kind != "Pod":
-        return bool(new.spec == old.spec)
+def _has_same_resources(new: Pod | PersistentVolumeClaim, old: Pod | PersistentVolumeClaim) -> bool:
+    if not (isinstance(new, Pod) and isinstance(old, Pod)):
+        return new.spec == old.spec
     now, was = ([each.resources for each in (*pod.spec.init_containers, *pod.spec.containers)] for pod in (new, old))
     return now == was
 
 
-def set_defaults(spec: Any, item: Any) -> None:
+def set_defaults(spec: PodSpec, item: LimitRangeItem) -> None:
     """Set missing requests and limits. A container with a limit of its own requests as much, not the default."""
     for container in (*spec.init_containers, *spec.containers):
         resources = container.resources
@@ -79,15 +84,15 @@ def set_defaults(spec: Any, item: Any) -> None:
                 resources.requests[name] = amount.value
 
 
-def _violations(kind: str, obj: Any, limits: Any) -> Iterator[str]:
+def _violations(obj: Pod | PersistentVolumeClaim, limits: LimitRange) -> Iterator[str]:
     for item in limits.spec.limits:
-        if kind == "PersistentVolumeClaim" and item.type == kind:
+        if not isinstance(obj, Pod) and item.type == "PersistentVolumeClaim":
             requests = _amounts(obj.spec.resources.requests)
             yield from _limit_violations("claim", item, requests, {})
-        elif kind == "Pod" and item.type == "Pod":
+        elif isinstance(obj, Pod) and item.type == "Pod":
             requests = quota.pod_amounts(obj.spec, "requests")
             yield from _limit_violations("pod", item, requests, quota.pod_amounts(obj.spec, "limits"))
-        elif kind == "Pod" and item.type == "Container":
+        elif isinstance(obj, Pod) and item.type == "Container":
             for container in (*obj.spec.init_containers, *obj.spec.containers):
                 requests, maxima = _amounts(container.resources.requests), _amounts(container.resources.limits)
                 for name, amount in maxima.items():
@@ -95,7 +100,7 @@ def _violations(kind: str, obj: Any, limits: Any) -> Iterator[str]:
                 yield from _limit_violations(f"container {container.name!r}", item, requests, maxima)
 
 
-def _amounts(amounts: Any) -> Amounts:
+def _amounts(amounts: Mapping[str, Quantity]) -> Amounts:
     found: Amounts = {}
     for name, amount in amounts.items():
         try:
@@ -106,7 +111,7 @@ def _amounts(amounts: Any) -> Amounts:
     return found
 
 
-def _limit_violations(what: str, item: Any, requests: Amounts, maxima: Amounts) -> Iterator[str]:
+def _limit_violations(what: str, item: LimitRangeItem, requests: Amounts, maxima: Amounts) -> Iterator[str]:
     """Compare requests with the minimum, requests and limits with the maximum, and both with the allowed ratio."""
     claim = item.type == "PersistentVolumeClaim"
     for name, bound in item.min.items():

@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from typing import Any
 
+from steersman.core.v1.node_pb2 import Node
+from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.selectors import IN, Requirement, Selector
 from typing_extensions import override
 
@@ -44,7 +45,7 @@ class NodeCapacity(AdmissionPlugin):
         self._requests = SpecCache[Amounts]()
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Pod]) -> None:
         if write.old is None:
             return
         if write.obj.spec.node_name and not write.old.spec.node_name:
@@ -55,7 +56,7 @@ class NodeCapacity(AdmissionPlugin):
             key = self._pods.key(write.obj.metadata.namespace, write.obj.metadata.name)
             write.guard = _BindingGuard(usage, write, key, self._requests_of(write.obj))
 
-    def _requests_of(self, pod: Any) -> Amounts:
+    def _requests_of(self, pod: Pod) -> Amounts:
         spec = pod.spec
         node = spec.node_name
         # Without their nodes, the pods of a workload have equal specs.
@@ -122,7 +123,7 @@ class _NodeUsage:
         if entry is None:
             return {}
         if entry.revision != self._allocatable[0]:
-            node = self._nodes.kind.message.FromString(entry.data)
+            node = Node.FromString(entry.data)
             self._allocatable = (entry.revision, capacity_rule.allocatable_of(node))
         return self._allocatable[1]
 
@@ -137,7 +138,7 @@ class _NodeUsage:
             if known is None or known[0] != entry.revision:
                 known = self._assumed.get(key)
             if known is None or known[0] != entry.revision:
-                known = (entry.revision, capacity_rule.pod_requests(self._pods.kind.message.FromString(entry.data)))
+                known = (entry.revision, capacity_rule.pod_requests(Pod.FromString(entry.data)))
             requests[key] = known
         self._requests = requests
         self._assumed = {key: each for key, each in self._assumed.items() if each[0] > cache.revision}
@@ -147,7 +148,7 @@ class _NodeUsage:
 class _BindingGuard(WriteGuard):
     """Stores a binding only while the pod fits, and together with the guard of another plugin, if there is one."""
 
-    def __init__(self, usage: _NodeUsage, write: WriteAttributes, key: str, requested: Amounts) -> None:
+    def __init__(self, usage: _NodeUsage, write: WriteAttributes[Pod], key: str, requested: Amounts) -> None:
         self._usage = usage
         self._inner = write.guard
         self._name = write.obj.metadata.name

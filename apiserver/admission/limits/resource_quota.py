@@ -20,6 +20,7 @@ from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, GuardedWrite, WriteAttributes, WriteGuard
+from apiserver.api_object import ApiObject
 from apiserver.registry.registry import Registry
 from apiserver.storage.interface import KeyChanged, ReplaceKey, Storage
 from apiserver.watchcache.cache import WatchCache
@@ -62,12 +63,12 @@ class QuotaAdmission(AdmissionPlugin):
         await charge.check()
         write.guard = charge
 
-    async def read(self, key: str) -> tuple[Any, int] | None:
+    async def read(self, key: str) -> tuple[ResourceQuota, int] | None:
         """Read a quota and its revision from the store; None if it was deleted."""
         stored = await self._storage.get(key)
         return (ResourceQuota.FromString(stored.value), stored.revision) if stored is not None else None
 
-    async def count_usage(self, quota: Any, namespace: str) -> Usage:
+    async def count_usage(self, quota: ResourceQuota, namespace: str) -> Usage:
         """Count the usage of a quota from the objects in the store."""
         objects: list[tuple[str, Any]] = []
         for resource in sorted(rules_quota.kinds_of(quota.spec.hard)):
@@ -140,7 +141,7 @@ class QuotaCharge(WriteGuard):
             charged.append(ReplaceKey(key, quota.SerializeToString(), revision))
         return charged
 
-    def _check(self, quota: Any, resource: str, used: Usage, added: Usage) -> None:
+    def _check(self, quota: ResourceQuota, resource: str, used: Usage, added: Usage) -> None:
         write = self._write
         name = write.obj.metadata.name or write.obj.metadata.generate_name
         if resource == "pods" and write.operation == CREATE and rules_quota.applies(quota, resource, write.obj):
@@ -161,10 +162,10 @@ class QuotaCharge(WriteGuard):
             raise errors.QuotaExceeded(resource, name, quota.metadata.name, exceeded)
 
 
-def _added_usage(quota: Any, resource: str, write: WriteAttributes) -> Usage:
+def _added_usage(quota: ResourceQuota, resource: str, write: WriteAttributes) -> Usage:
     """Return by how much a write increases the usage of what a quota limits."""
 
-    def usage_of(obj: Any | None) -> Usage:
+    def usage_of(obj: ApiObject | None) -> Usage:
         return rules_quota.usage(resource, obj) if obj is not None and rules_quota.applies(quota, resource, obj) else {}
 
     after, before = usage_of(write.obj), usage_of(write.old)

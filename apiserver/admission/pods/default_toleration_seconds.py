@@ -24,7 +24,7 @@ class DefaultTolerationSeconds(AdmissionPlugin):
         self._defaults_of_fenced = (not_ready, default_toleration(UNREACHABLE, 0))
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Pod]) -> None:
         pod: Pod = write.obj
         if write.old is None:
             self._add_defaults(pod)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.errors import FieldViolation
 from steersman.rules.pods import pod_security
@@ -12,6 +12,10 @@ from typing_extensions import override
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.container_pb2 import Container, EphemeralContainerCommon
+    from steersman.core.v1.pod_pb2 import Pod
 
 SHOWN_MAX = 8
 
@@ -27,7 +31,7 @@ class PodSecurity(AdmissionPlugin):
         self._namespaces = namespaces
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         if write.kind.kind == "Namespace" and not write.kind.group:
             self._check_labels(write)
             return
@@ -68,11 +72,12 @@ class PodSecurity(AdmissionPlugin):
             raise errors.InvalidObject(write.kind.qualified_plural, write.obj.metadata.name, violations)
 
 
-def _images(pod: Any) -> list[tuple[str, str]]:
+def _images(pod: Pod) -> list[tuple[str, str]]:
     """Return names and images of all containers."""
     spec = pod.spec
-    ephemeral = [each.ephemeral_container_common for each in spec.ephemeral_containers]
-    return [(each.name, each.image) for each in (*spec.init_containers, *spec.containers, *ephemeral)]
+    containers: list[Container | EphemeralContainerCommon] = [*spec.init_containers, *spec.containers]
+    containers += [each.ephemeral_container_common for each in spec.ephemeral_containers]
+    return [(each.name, each.image) for each in containers]
 
 
 def _joined(violations: list[str]) -> str:

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
 
@@ -20,7 +25,7 @@ class PodTopologyLabels(AdmissionPlugin):
         self._nodes = nodes
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Pod]) -> None:
         if not write.obj.spec.node_name:
             return
         if write.old is not None and write.old.spec.node_name:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from typing_extensions import override
 
@@ -11,6 +11,10 @@ from apiserver.admission.classes import class_named
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import CacheEntry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.scheduling.v1.priority_class_pb2 import PriorityClass
 
 
 class Priority(AdmissionPlugin):
@@ -21,7 +25,7 @@ class Priority(AdmissionPlugin):
 
     def __init__(self, classes: Registry) -> None:
         self._classes = classes
-        self._defaults: list[Any] = []
+        self._defaults: list[PriorityClass] = []
         classes.cache.observe(self._changed)
 
     def _changed(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
@@ -31,7 +35,7 @@ class Priority(AdmissionPlugin):
             self._defaults.append(new.cache_data)
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Any]) -> None:
         if write.kind.kind == "Pod" and write.operation == CREATE:
             await self._resolve(write)
         elif write.kind.kind == "PriorityClass" and write.obj.global_default:
@@ -40,7 +44,7 @@ class Priority(AdmissionPlugin):
                 why = f"{other.metadata.name!r} is already the global default"
                 raise errors.AdmissionDenied("Priority", write.kind.qualified_plural, write.obj.metadata.name, why)
 
-    async def _resolve(self, write: WriteAttributes) -> None:
+    async def _resolve(self, write: WriteAttributes[Pod]) -> None:
         spec = write.obj.spec
         name = spec.priority_class_name
         found = await class_named(self._classes, name) if name else self._default()
@@ -59,6 +63,6 @@ class Priority(AdmissionPlugin):
         if found is not None:
             spec.priority_class_name = found.metadata.name
 
-    def _default(self) -> Any:
+    def _default(self) -> PriorityClass | None:
         """Return the default class. Two apiservers can admit two at once; then the one with the lower value counts."""
         return min(self._defaults, key=lambda each: each.value) if self._defaults else None

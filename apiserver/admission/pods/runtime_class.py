@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from typing_extensions import override
 
@@ -10,6 +10,9 @@ from apiserver import errors
 from apiserver.admission.classes import class_named
 from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 
 class RuntimeClasses(AdmissionPlugin):
@@ -22,7 +25,7 @@ class RuntimeClasses(AdmissionPlugin):
         self._classes = classes
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Pod]) -> None:
         spec = write.obj.spec
         name = spec.runtime_class_name
         if not name:
@@ -48,5 +51,5 @@ class RuntimeClasses(AdmissionPlugin):
         spec.tolerations.extend(each for each in found.scheduling.tolerations if each not in own)
 
 
-def _refused(write: WriteAttributes, why: str) -> Any:
+def _refused(write: WriteAttributes[Pod], why: str) -> errors.AdmissionDenied:
     return errors.AdmissionDenied("RuntimeClass", "pods", write.obj.metadata.name, why)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1 import ObjectFieldSelector, ProjectedVolumeSource, Volume, VolumeMount
 from steersman.core.v1.service_account_pb2 import ServiceAccount
@@ -17,6 +17,9 @@ from apiserver.authz.graph import SECRET, references_of
 from apiserver.registry.registry import Registry
 from apiserver.registry.spec_cache import SpecCache
 from apiserver.registry.system_fields import copy_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod, PodSpec
 
 DEFAULT = "default"
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -44,10 +47,10 @@ class ServiceAccounts(AdmissionPlugin):
         """
         self._accounts = accounts
         self._mount_tokens = mount_tokens
-        self._mounted = SpecCache[Any]()
+        self._mounted = SpecCache["PodSpec"]()
 
     @override
-    async def admit(self, write: WriteAttributes) -> None:
+    async def admit(self, write: WriteAttributes[Pod]) -> None:
         pod = write.obj
         if MIRROR in pod.metadata.annotations and write.user.node is not None:
             # NodeRestriction ensures that the mirror of a static pod refers to nothing.
@@ -64,13 +67,12 @@ class ServiceAccounts(AdmissionPlugin):
         if self._mount_tokens and _automounts(spec, account):
             spec.CopyFrom(self._mounted.get(spec, lambda: _with_token(spec)))
 
-    async def _account(self, namespace: str, name: str, pod_name: str) -> Any:
+    async def _account(self, namespace: str, name: str, pod_name: str) -> ServiceAccount:
         entry = self._accounts.cache.get(self._accounts.key(namespace, name))
         if entry is not None:
             return ServiceAccount.FromString(entry.data)
         try:
-            account, _ = await self._accounts.get_object(namespace, name)
-            return account
+            return ServiceAccount.FromString((await self._accounts.get(namespace, name)).value)
         except errors.ObjectNotFound as error:
             if name != DEFAULT:
                 why = f"its service account {name!r} does not exist in namespace {namespace!r}"
@@ -79,12 +81,13 @@ class ServiceAccounts(AdmissionPlugin):
         default = ServiceAccount()
         default.metadata.name, default.metadata.namespace = DEFAULT, namespace
         try:
-            return (await self._accounts.create(_USER, default, WriteOptions(field_manager="apiserver"))).obj
+            written = await self._accounts.create(_USER, default, WriteOptions(field_manager="apiserver"))
+            return ServiceAccount.FromString(written.response())
         except errors.ObjectExists:
-            return (await self._accounts.get_object(namespace, DEFAULT))[0]
+            return ServiceAccount.FromString((await self._accounts.get(namespace, DEFAULT)).value)
 
     @staticmethod
-    def _check_secrets(write: WriteAttributes, account: Any) -> None:
+    def _check_secrets(write: WriteAttributes[Pod], account: ServiceAccount) -> None:
         """Check that the pod uses only Secrets that the account lists."""
         listed = {each.name for each in account.secrets}
         pull = {each.name for each in account.image_pull_secrets}
@@ -94,22 +97,21 @@ class ServiceAccounts(AdmissionPlugin):
             raise errors.AdmissionDenied("ServiceAccount", "pods", write.obj.metadata.name, why)
 
 
-def references_of_spec(pod: Any) -> frozenset[tuple[str, str]]:
+def references_of_spec(pod: Pod) -> frozenset[tuple[str, str]]:
     """Return a pod's references, also if it is not bound to a node yet."""
-    copy = type(pod)()
-    copy.CopyFrom(pod)
+    copy = copy_of(pod)
     copy.spec.node_name = copy.spec.node_name or "anywhere"
     return references_of(copy).needs
 
 
-def _automounts(spec: Any, account: Any) -> bool:
+def _automounts(spec: PodSpec, account: ServiceAccount) -> bool:
     for each in (spec, account):
         if each.HasField("automount_service_account_token"):
             return bool(each.automount_service_account_token)
     return True
 
 
-def _with_token(given: Any) -> Any:
+def _with_token(given: PodSpec) -> PodSpec:
     """Return a spec with the token volume, mounted in every container that has no mount at the same path."""
     spec = copy_of(given)
     containers = [*spec.init_containers, *spec.containers]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from steersman.kinds import Kind
 from steersman.messages import codec
@@ -21,6 +21,7 @@ from apiserver.admission.plugin import CONNECT, DELETE, WriteAttributes
 from apiserver.admission.policies import parameters
 from apiserver.admission.policies.index import PolicyIndex
 from apiserver.admission.reviewed_requests import OPERATIONS, decider, reviewed_request, subresource_of
+from apiserver.api_object import ApiObject
 from apiserver.apply import fieldset, schema
 from apiserver.apply.merge import merged, overwritten
 from apiserver.authz.authorizer import Authorizer
@@ -90,7 +91,7 @@ class MutatingPolicies(Mutator):
                 request = reviewed_request(write, self._namespaces)
 
 
-async def _apply(obj: Any, kind: Kind, mutation: Mutation) -> None:
+async def _apply(obj: ApiObject, kind: Kind, mutation: Mutation) -> None:
     """Change an object.
 
     Raises:

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
+from google.protobuf.message import Message
 from steersman import kinds
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.selectors import of_message
 
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
+
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1.parameters_pb2 import ParamKind, ParamRef
 
 DENY = "Deny"
 
@@ -19,7 +23,9 @@ class ParametersMissing(Exception):
     """The parameters cannot be found, and the policy cannot be evaluated without them."""
 
 
-def find(registries: Mapping[str, Registry], wanted: Any, reference: Any, request: ReviewedRequest) -> list[Any]:
+def find(
+    registries: Mapping[str, Registry], wanted: ParamKind | None, reference: ParamRef | None, request: ReviewedRequest
+) -> Sequence[Message | None]:
     """Return the parameters that a binding selects for a request; [None]: the policy has none.
 
     Args:

@@ -97,7 +97,7 @@ class ValidatingPolicies(AdmissionPlugin):
 
     def _act(
         self,
-        write: WriteAttributes,
+        write: WriteAttributes[Any],
         policy: ValidatingPolicy,
         binding: Binding,
         violation: PolicyViolation,

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from google.protobuf.message import Message
 from steersman.messages import codec
 from steersman.rules.admission.request import CONNECT, CREATE, DELETE, UPDATE, ReviewedRequest
 
@@ -72,7 +73,7 @@ def encode(request: ReviewedRequest, uid: str) -> bytes:
     return json.dumps({"apiVersion": API_VERSION, "kind": "AdmissionReview", "request": body}).encode()
 
 
-def _object(obj: Any, subresource: str) -> Any:
+def _object(obj: Message | None, subresource: str) -> Any:
     if obj is None:
         return None
     if hasattr(obj, "metadata"):

@@ -14,7 +14,7 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from google.rpc import error_details_pb2, status_pb2
 from steersman.clock import Clock
 from steersman.core.v1 import PodCondition
-from steersman.core.v1.pod_pb2 import PodBindManyRequest, PodBindManyResponse, PodBindRequest
+from steersman.core.v1.pod_pb2 import Pod, PodBindManyRequest, PodBindManyResponse, PodBindRequest
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
@@ -22,6 +22,7 @@ from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import BINDING
 from apiserver.registry.write_steps import WriteResult
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.errors import status_of
 from apiserver.rpc.pipeline import RequestPipeline
 
@@ -51,13 +52,13 @@ class BindingHandlers:
             ),
         }
 
-    async def bind(self, user: User, request: PodBindRequest, context: Any) -> bytes:
+    async def bind(self, user: User, request: PodBindRequest, context: HandlerContext) -> bytes:
         """Pods/Bind."""
         written = await self._bind(user, request)
         return written.response()
 
     async def bind_many(
-        self, user: User, requests: AsyncIterator[PodBindManyRequest], context: Any
+        self, user: User, requests: AsyncIterator[PodBindManyRequest], context: HandlerContext
     ) -> AsyncIterator[bytes]:
         """Pods/BindMany."""
         running: asyncio.Queue[asyncio.Task[PodBindManyResponse] | None] = asyncio.Queue(CONCURRENT_MAX)
@@ -104,7 +105,7 @@ class BindingHandlers:
             raise errors.BadRequest("node_name", "required")
         now_s = int(self._clock.now().timestamp())
 
-        async def bind(pod: Any) -> Any:
+        async def bind(pod: Pod) -> Pod:
             spec, status = pod.spec, pod.status
             if pod.metadata.HasField("deletion_timestamp"):
                 raise errors.FailedPrecondition(f"pod {request.name!r} is being deleted")
@@ -132,7 +133,7 @@ def _scheduled_condition(now_s: int) -> PodCondition:
     return PodCondition(type="PodScheduled", status="True", last_transition_time=Timestamp(seconds=now_s))
 
 
-def _put_end(queue: asyncio.Queue[Any]) -> None:
+def _put_end(queue: asyncio.Queue[asyncio.Task[PodBindManyResponse] | None]) -> None:
     """Put the end marker into a queue, in place of a result if it is full: the client of a failed stream gets none."""
     if queue.full():
         queue.get_nowait()

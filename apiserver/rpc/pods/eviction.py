@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from steersman.clock import Clock, to_timestamp
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.policy.v1.eviction_pb2 import Eviction
+from steersman.policy.v1.pod_disruption_budget_pb2 import PodDisruptionBudget
 
 from apiserver import errors, eviction_budget
 from apiserver.authn.user import MASTERS, User
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import STATUS_UPDATE
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
+
+if TYPE_CHECKING:
+    from steersman.core.v1.pod_pb2 import Pod
 
 # The apiserver updates the budget itself. The caller needs no permission to write it.
 _USER = User("system:apiserver", (MASTERS,))
@@ -38,7 +43,7 @@ class EvictionHandlers:
             )
         }
 
-    async def evict(self, user: User, request: Eviction, context: Any) -> bytes:
+    async def evict(self, user: User, request: Eviction, context: HandlerContext) -> bytes:
         """Pods/Evict."""
         written = await self._evict(user, request)
         return written.response()
@@ -68,22 +73,22 @@ class EvictionHandlers:
             return await self._pods.delete(user, namespace, name, _for_pod(options, pod))
         raise errors.Conflict("pods", name, f"it changed during each of {ATTEMPTS} attempts to evict it")
 
-    async def _budgets_of(self, namespace: str) -> list[Any]:
+    async def _budgets_of(self, namespace: str) -> list[PodDisruptionBudget]:
         """Read the budgets of a namespace from the store, so that a budget created a moment ago counts."""
-        return [self._budgets.kind.message.FromString(stored.value) async for stored in self._budgets.scan(namespace)]
+        return [PodDisruptionBudget.FromString(stored.value) async for stored in self._budgets.scan(namespace)]
 
     async def _record(self, namespace: str, budget: str, pod: str, *, dry_run: bool) -> None:
         """Record the eviction in the budget's status. The write is guarded, so no two evictions use one allowance."""
         now = to_timestamp(self._clock.now(), whole_seconds=True)
 
-        async def change(old: Any) -> Any:
+        async def change(old: PodDisruptionBudget) -> PodDisruptionBudget:
             eviction_budget.record_eviction(old, pod, now)
             return old
 
         options = WriteOptions(dry_run=dry_run)
         await self._budgets.modify(_USER, namespace, budget, change, options, update_kind=STATUS_UPDATE)
 
-    async def _set_disruption_target(self, user: User, pod: Any, revision: int | None = None) -> int:
+    async def _set_disruption_target(self, user: User, pod: Pod, revision: int | None = None) -> int:
         """Set the condition DisruptionTarget, so that controllers do not count the eviction as a failure.
 
         Args:
@@ -96,7 +101,7 @@ class EvictionHandlers:
         """
         now = to_timestamp(self._clock.now(), whole_seconds=True)
 
-        async def change(old: Any) -> Any:
+        async def change(old: Pod) -> Pod:
             kept = [each for each in old.status.conditions if each.type != "DisruptionTarget"]
             del old.status.conditions[:]
             old.status.conditions.extend(kept)
@@ -123,7 +128,7 @@ class EvictionHandlers:
         return written.revision
 
 
-def _for_pod(options: DeleteOptions, pod: Any) -> DeleteOptions:
+def _for_pod(options: DeleteOptions, pod: Pod) -> DeleteOptions:
     """Return the options for this uid, without the resource version, which the apiserver itself has changed."""
     made = DeleteOptions()
     made.CopyFrom(options)
@@ -137,7 +142,7 @@ def _dry_run(options: DeleteOptions) -> DeleteOptions:
     return options
 
 
-def _for_version(options: DeleteOptions, pod: Any, revision: int) -> DeleteOptions:
+def _for_version(options: DeleteOptions, pod: Pod, revision: int) -> DeleteOptions:
     made = _for_pod(options, pod)
     made.preconditions.resource_version = str(revision)
     return made

@@ -6,7 +6,7 @@ import asyncio
 import heapq
 from collections import deque
 from collections.abc import AsyncIterator, Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from google.protobuf.message import DecodeError
@@ -19,9 +19,13 @@ from steersman.rules.patterns import compile_pattern
 from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1.node_pb2 import Node
 
 _SEARCH = "/steersman.nodeagent.v1.Logs/Search"
 PATTERN_BYTES_MAX = 1000
@@ -123,7 +127,7 @@ class LogSearchHandlers:
         call = self._pipeline.stream("pods", "searchlogs", self.search)
         return {"SearchLogs": grpc.unary_stream_rpc_method_handler(call)}
 
-    async def search(self, user: User, request: bytes, context: Any) -> AsyncIterator[bytes]:
+    async def search(self, user: User, request: bytes, context: HandlerContext) -> AsyncIterator[bytes]:
         """Pods/SearchLogs."""
         wanted = PodSearchLogsRequest.FromString(request)
         await _check(wanted)
@@ -145,7 +149,7 @@ class LogSearchHandlers:
         if created.ToNanoseconds() > request.since_time.ToNanoseconds():
             request.since_time.CopyFrom(created)
 
-    def _ask(self, node: Any, request: PodSearchLogsRequest) -> NodeLines:
+    def _ask(self, node: Node, request: PodSearchLogsRequest) -> NodeLines:
         name, address = node.metadata.name, address_of(node)
         if not address:
             return NodeLines(name, problem="it has not reported the address of its agent")

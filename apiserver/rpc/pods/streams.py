@@ -6,12 +6,21 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import grpc
-from steersman.core.v1.pod_pb2 import PodAttachRequest, PodExecRequest, PodLogsRequest, PodPortForwardRequest
+from steersman.core.v1.pod_pb2 import (
+    PodAttachRequest,
+    PodAttachStart,
+    PodExecRequest,
+    PodExecStart,
+    PodLogsRequest,
+    PodPortForwardRequest,
+    PodPortForwardStart,
+)
 
 from apiserver import errors
 from apiserver.admission.plugin import CONNECT, WriteAttributes
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 from component_base.node_channels import NodeChannel, address_of
 
@@ -38,7 +47,7 @@ class StreamHandlers:
             ),
         }
 
-    async def logs(self, user: User, request: bytes, context: Any) -> AsyncIterator[bytes]:
+    async def logs(self, user: User, request: bytes, context: HandlerContext) -> AsyncIterator[bytes]:
         """Pods/Logs."""
         decoded = PodLogsRequest.FromString(request)
         node, channel = await self._node_of(decoded.namespace, decoded.name)
@@ -47,7 +56,7 @@ class StreamHandlers:
         async for response in self._relay(node, call):
             yield response
 
-    async def exec(self, user: User, requests: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+    async def exec(self, user: User, requests: AsyncIterator[bytes], context: HandlerContext) -> AsyncIterator[bytes]:
         """Pods/Exec."""
         first = await _first(requests)
         start = PodExecRequest.FromString(first).start
@@ -57,7 +66,7 @@ class StreamHandlers:
         async for response in self._duplex("Exec", start.namespace, start.name, first, requests):
             yield response
 
-    async def attach(self, user: User, requests: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+    async def attach(self, user: User, requests: AsyncIterator[bytes], context: HandlerContext) -> AsyncIterator[bytes]:
         """Pods/Attach."""
         first = await _first(requests)
         start = PodAttachRequest.FromString(first).start
@@ -65,7 +74,9 @@ class StreamHandlers:
         async for response in self._duplex("Attach", start.namespace, start.name, first, requests):
             yield response
 
-    async def port_forward(self, user: User, requests: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+    async def port_forward(
+        self, user: User, requests: AsyncIterator[bytes], context: HandlerContext
+    ) -> AsyncIterator[bytes]:
         """Pods/PortForward."""
         first = await _first(requests)
         start = PodPortForwardRequest.FromString(first).start
@@ -75,7 +86,9 @@ class StreamHandlers:
         async for response in self._duplex("PortForward", start.namespace, start.name, first, requests):
             yield response
 
-    async def _admit(self, user: User, subresource: str, start: Any) -> None:
+    async def _admit(
+        self, user: User, subresource: str, start: PodExecStart | PodAttachStart | PodPortForwardStart
+    ) -> None:
         """Ask the policies and webhooks of users; raises what rejects the stream."""
         await self._pods.admit(WriteAttributes(self._pods.kind, CONNECT, user, start, subresource=subresource))
 

@@ -17,9 +17,10 @@ from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.updater import INTERNAL_UPDATE
+from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
-CopyPart = Callable[[Any, Any], list[FieldViolation]]
+CopyPart = Callable[["Pod", "Pod"], list[FieldViolation]]
 """Copies a part of the second pod into the first; returns the violations."""
 
 
@@ -30,7 +31,7 @@ PARTS: Mapping[str, CopyPart] = {
 """By the name of the subresource."""
 
 
-def with_part(old: Any, wanted: Any, copy_part: CopyPart) -> Any:
+def with_part(old: Pod, wanted: Pod, copy_part: CopyPart) -> Pod:
     """Return a pod with one part of another pod, which has its defaults.
 
     Raises:
@@ -63,11 +64,11 @@ class PodPartHandlers:
             for name, call in calls.items()
         }
 
-    async def update_ephemeral_containers(self, user: User, request: PodWriteRequest, context: Any) -> bytes:
+    async def update_ephemeral_containers(self, user: User, request: PodWriteRequest, context: HandlerContext) -> bytes:
         """Pods/UpdateEphemeralContainers."""
         return await self._change(user, request, "ephemeralcontainers")
 
-    async def resize(self, user: User, request: PodWriteRequest, context: Any) -> bytes:
+    async def resize(self, user: User, request: PodWriteRequest, context: HandlerContext) -> bytes:
         """Pods/Resize."""
         return await self._change(user, request, "resize")
 
@@ -77,7 +78,7 @@ class PodPartHandlers:
         requested.CopyFrom(request.object)
         fill_in(requested.spec)
 
-        async def change(old: Any) -> Any:
+        async def change(old: Pod) -> Pod:
             return with_part(old, requested, PARTS[subresource])
 
         written = await self._pods.modify(
