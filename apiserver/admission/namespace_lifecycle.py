@@ -25,7 +25,8 @@ class NamespaceLifecycle(AdmissionPlugin):
 
     @override
     async def admit(self, write: WriteAttributes) -> None:
-        if write.kind.kind == "Namespace" and write.operation == DELETE and write.obj.metadata.name in PROTECTED:
+        is_namespace = write.kind.qualified_plural == "namespaces"
+        if is_namespace and write.operation == DELETE and write.obj.metadata.name in PROTECTED:
             raise errors.FailedPrecondition(f"namespace {write.obj.metadata.name!r} is protected and cannot be deleted")
         if not write.kind.namespaced or write.operation != CREATE:
             return

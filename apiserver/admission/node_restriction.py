@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
 from typing_extensions import override
 
 from apiserver.admission.plugin import CREATE, STATUS, AdmissionPlugin, WriteAttributes
@@ -23,7 +24,7 @@ class NodeRestriction(AdmissionPlugin):
     async def admit(self, write: WriteAttributes[Any]) -> None:
         verb = "update the status of" if write.operation == STATUS else write.operation
         check_write(write.user, verb, write.kind.qualified_plural, write.obj, write.old)
-        if write.user.node is None or write.kind.kind != "PodCertificateRequest" or write.operation != CREATE:
+        if write.user.node is None or not isinstance(write.obj, PodCertificateRequest) or write.operation != CREATE:
             return
         spec, namespace = write.obj.spec, write.obj.metadata.namespace
         pod, _ = await self._pods.get_object(namespace, spec.pod_name)

@@ -38,7 +38,7 @@ def reviewed_request(write: WriteAttributes[Any], namespaces: Registry) -> Revie
     namespace = ""
     if write.kind.namespaced:
         namespace = of_object.namespace
-    elif write.kind.kind == "Namespace":
+    elif write.kind.qualified_plural == "namespaces":
         # As in Kubernetes, a namespace belongs to itself.
         namespace = of_object.name
     return ReviewedRequest(

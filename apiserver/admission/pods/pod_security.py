@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from steersman.custom_resources.kind import CustomKind
 from steersman.errors import FieldViolation
 from steersman.rules.pods import pod_security
 from steersman.rules.pods.pod_security import PREFIX, PRIVILEGED
@@ -32,7 +33,10 @@ class PodSecurity(AdmissionPlugin):
 
     @override
     async def admit(self, write: WriteAttributes[Any]) -> None:
-        if write.kind.kind == "Namespace" and not write.kind.group:
+        if isinstance(write.kind, CustomKind):
+            # It may have the name of a built-in kind, or a `spec.template` that is not a pod template.
+            return
+        if write.kind.kind == "Namespace":
             self._check_labels(write)
             return
         if not write.kind.namespaced:

@@ -158,3 +158,12 @@ async def test_a_status_of_any_form_is_written_apart(api: Api, schema: dict, is_
     assert seen(await tabs.create(written(1, "sent"))) == (1, None, 1)
     assert seen(await tabs.update_status(written(2, "new"))) == (1, "new" if is_kept else None, 1)
     assert seen(await tabs.update(written(3, "ignored"))) == (3, "new" if is_kept else None, 2)
+
+
+@pytest.mark.parametrize("kind", ["CronJob", "Namespace", "Pod", "PodTemplate", "Report"])
+async def test_admission_does_not_take_a_custom_kind_for_a_built_in_one(api: Api, kind: str) -> None:
+    spec = {"type": "object", "properties": {"template": {"type": "string"}}}
+    client = await create(api, definition(version(spec=spec), kind=kind))
+    await client.create(custom(client, "default", spec={"template": "weekly"}))
+    await client.delete("default")
+    assert await client.list() == []
