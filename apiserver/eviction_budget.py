@@ -12,8 +12,8 @@ from steersman.rules.conditions import is_ready
 from apiserver import errors
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.policy.v1.pod_disruption_budget_pb2 import PodDisruptionBudget, PodDisruptionBudgetStatus
+    from steersman.core.v1 import Pod
+    from steersman.policy.v1 import PodDisruptionBudget, PodDisruptionBudgetStatus
 
 # Maximum number of evictions that the disruption controller has not observed yet.
 DISRUPTED_PODS_MAX = 2000

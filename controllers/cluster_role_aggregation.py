@@ -15,7 +15,7 @@ from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
 from steersman.rules.selectors import SelectorError, of_message
 
 if TYPE_CHECKING:
-    from steersman.rbac.v1.rule_pb2 import PolicyRule
+    from steersman.rbac.v1 import PolicyRule
 
 MANAGER = "clusterrole-aggregation-controller"
 

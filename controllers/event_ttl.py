@@ -10,7 +10,7 @@ from steersman.client import Api
 from steersman.clock import Clock, from_timestamp
 
 if TYPE_CHECKING:
-    from steersman.core.v1.event_pb2 import Event
+    from steersman.core.v1 import Event
 
 LOOK_EVERY_S = 60.0
 

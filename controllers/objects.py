@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 from google.protobuf.message import Message
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import ObjectMeta
+    from steersman.meta.v1 import ObjectMeta
 
 M = TypeVar("M", bound=Message)
 

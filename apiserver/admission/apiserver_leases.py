@@ -17,7 +17,7 @@ from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
 
 if TYPE_CHECKING:
-    from steersman.coordination.v1.lease_pb2 import Lease
+    from steersman.coordination.v1 import Lease
 
 _PERMISSION = Attributes("update", "nodes", subresource="status")
 

@@ -16,8 +16,7 @@ from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
 
 if TYPE_CHECKING:
-    from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
-    from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
+    from steersman.certificates.v1 import CertificateSigningRequest, PodCertificateRequest
 
 GROUP = "certificates.k8s.io"
 CLIENT_SIGNER = "kubernetes.io/kube-apiserver-client"

@@ -13,7 +13,7 @@ from apiserver.admission.plugin import UPDATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+    from steersman.core.v1 import PersistentVolumeClaim
 
 
 class ClaimResize(AdmissionPlugin):

@@ -18,7 +18,7 @@ from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
 
 if TYPE_CHECKING:
-    from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
+    from steersman.apiextensions.v1 import CustomResourceDefinition
 
 _NAMED_MAX = 5
 

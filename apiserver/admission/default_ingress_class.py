@@ -11,7 +11,7 @@ from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.networking.v1.ingress_pb2 import Ingress
+    from steersman.networking.v1 import Ingress
 
 IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
 OLD_CLASS = "kubernetes.io/ingress.class"

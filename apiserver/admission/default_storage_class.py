@@ -12,7 +12,7 @@ from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
+    from steersman.core.v1 import PersistentVolumeClaim
 
 
 class DefaultStorageClass(AdmissionPlugin):

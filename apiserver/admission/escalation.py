@@ -17,10 +17,7 @@ from apiserver.authz.rules import RbacRule
 from apiserver.registry.system_fields import copy_of
 
 if TYPE_CHECKING:
-    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
-    from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
-    from steersman.rbac.v1.role_binding_pb2 import RoleBinding
-    from steersman.rbac.v1.role_pb2 import Role
+    from steersman.rbac.v1 import ClusterRole, ClusterRoleBinding, Role, RoleBinding
 
 GROUP = "rbac.authorization.k8s.io"
 _ROLES = {"Role": "roles", "ClusterRole": "clusterroles"}

@@ -16,7 +16,7 @@ from apiserver.authz.attributes import Attributes
 from apiserver.authz.authorizer import Authorizer
 
 if TYPE_CHECKING:
-    from steersman.core.v1.service_pb2 import Service
+    from steersman.core.v1 import Service
 
 PERMISSION = ("update", "services", "externalips")
 

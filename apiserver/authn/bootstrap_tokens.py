@@ -14,7 +14,7 @@ from apiserver.authn.user import AUTHENTICATED, User
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.secret_pb2 import Secret
+    from steersman.core.v1 import Secret
 
 TYPE = "bootstrap.kubernetes.io/token"
 NAMESPACE = "kube-system"

@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from steersman.core.v1 import Volume
 
 if TYPE_CHECKING:
-    from steersman.core.v1.container_pb2 import Container, EphemeralContainerCommon
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.core.v1.volume_pb2 import VolumeSource
+    from steersman.core.v1 import Container, EphemeralContainerCommon, Pod, VolumeSource
 
 CONFIG_MAP, SECRET, CLAIM, ACCOUNT = "configmaps", "secrets", "persistentvolumeclaims", "serviceaccounts"
 

@@ -11,12 +11,9 @@ from apiserver.authn.user import User
 from apiserver.authz.graph import PodReferences, references_of
 
 if TYPE_CHECKING:
-    from steersman.authentication.v1.token_request_pb2 import TokenRequestSpec
-    from steersman.certificates.v1.pod_certificate_request_pb2 import PodCertificateRequest
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.core.v1.service_account_pb2 import ServiceAccount
+    from steersman.authentication.v1 import TokenRequestSpec
+    from steersman.certificates.v1 import PodCertificateRequest
+    from steersman.core.v1 import Node, PersistentVolumeClaim, Pod, ServiceAccount
 
 RESTRICTED = "node-restriction.kubernetes.io"
 # The only labels of Kubernetes' domains that a node may set on itself.

@@ -15,10 +15,7 @@ from apiserver.authz.attributes import Attributes
 from apiserver.authz.rules import RbacRule
 
 if TYPE_CHECKING:
-    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
-    from steersman.rbac.v1.role_binding_pb2 import RoleBinding
-    from steersman.rbac.v1.role_pb2 import Role
-    from steersman.rbac.v1.rule_pb2 import Subject
+    from steersman.rbac.v1 import ClusterRoleBinding, Role, RoleBinding, Subject
 
 DECISIONS_MAX = 16384
 SERVICE_ACCOUNT = "system:serviceaccount:"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from apiserver.authz.attributes import Attributes
 
 if TYPE_CHECKING:
-    from steersman.rbac.v1.rule_pb2 import PolicyRule
+    from steersman.rbac.v1 import PolicyRule
 
 ALL = "*"
 # Maximum number of values of a list in messages.

@@ -13,7 +13,7 @@ from apiserver.registry.strategy import Strategy
 from apiserver.registry.system_fields import copy_of
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import ObjectMeta
+    from steersman.meta.v1 import ObjectMeta
 
 # The last second that a protobuf timestamp can represent.
 TIMESTAMP_MAX = 253402300799

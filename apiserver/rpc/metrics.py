@@ -25,8 +25,7 @@ from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Node, Pod
     from steersman.messages.types import MessageMap, Quantity, QuantityLike
 
 PODS: str = pod_metrics_pb2.DESCRIPTOR.services_by_name["Pods"].full_name

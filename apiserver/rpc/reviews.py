@@ -24,7 +24,7 @@ from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 if TYPE_CHECKING:
-    from steersman.authentication.v1.user_info_pb2 import UserInfo
+    from steersman.authentication.v1 import UserInfo
 
 AUTHENTICATION, AUTHORIZATION = "authentication.k8s.io", "authorization.k8s.io"
 TokenReviewer = Callable[[str, tuple[str, ...]], Awaitable[tuple[User, tuple[str, ...]]]]

@@ -22,7 +22,7 @@ from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import ObjectMeta
+    from steersman.meta.v1 import ObjectMeta
 
 
 class ScaleHandlers:

@@ -16,8 +16,7 @@ from apiserver.registry.registry import Registry
 from apiserver.startup import rbac_policy
 
 if TYPE_CHECKING:
-    from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
-    from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
+    from steersman.rbac.v1 import ClusterRole, ClusterRoleBinding
 
 log = structlog.get_logger(__name__)
 

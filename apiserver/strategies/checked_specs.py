@@ -7,7 +7,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import PodSpec
+    from steersman.core.v1 import PodSpec
 
 T = TypeVar("T")
 

@@ -11,7 +11,7 @@ from steersman.messages.codec import is_map
 
 if TYPE_CHECKING:
     from google.protobuf.descriptor import FieldDescriptor
-    from steersman.core.v1.pod_pb2 import PodSpec
+    from steersman.core.v1 import PodSpec
 
 _LINUX = "every node runs Linux"
 _FILE_OWNER = "the files belong to root"

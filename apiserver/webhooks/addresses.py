@@ -26,7 +26,10 @@ from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
 
 if TYPE_CHECKING:
-    from steersman.admissionregistration.v1.webhook_client_config_pb2 import WebhookClientConfig
+    from steersman.admissionregistration import v1 as admission
+    from steersman.apiextensions import v1 as apiextensions
+
+    ClientConfig = admission.WebhookClientConfig | apiextensions.WebhookClientConfig
 
 _PORT_FORWARD = "/steersman.nodeagent.v1.Streams/PortForward"
 _SERVICE_LABEL = "kubernetes.io/service-name"
@@ -64,7 +67,7 @@ class ServerFinder:
         self._source = source
 
     @asynccontextmanager
-    async def find(self, config: WebhookClientConfig) -> AsyncIterator[Server]:
+    async def find(self, config: ClientConfig) -> AsyncIterator[Server]:
         """Return the server of a `WebhookClientConfig`, which can be reached while the context lasts.
 
         Raises:

@@ -17,7 +17,7 @@ from apiserver import http_client
 from apiserver.webhooks.addresses import NoServer, Server, ServerFinder
 
 if TYPE_CHECKING:
-    from steersman.admissionregistration.v1.webhook_client_config_pb2 import WebhookClientConfig
+    from apiserver.webhooks.addresses import ClientConfig
 
 RESPONSE_BYTES_MAX = 3 * 1024 * 1024
 
@@ -80,7 +80,7 @@ class WebhookCaller:
         self.new_uid = new_uid
 
     async def exchange(
-        self, config: WebhookClientConfig, timeout_s: float, exchange: Callable[[WebhookServer], Awaitable[T]]
+        self, config: ClientConfig, timeout_s: float, exchange: Callable[[WebhookServer], Awaitable[T]]
     ) -> T:
         """Run an exchange with the server of a `WebhookClientConfig`, and return its result.
 

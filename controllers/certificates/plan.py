@@ -10,7 +10,7 @@ from cryptography.x509.oid import NameOID
 from steersman.rules.nodes.reserved_names import is_reserved
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1 import Node
 
 KUBELET_CLIENT = "kubernetes.io/kube-apiserver-client-kubelet"
 KUBELET_SERVING = "kubernetes.io/kubelet-serving"

@@ -17,7 +17,7 @@ from steersman.rules.validation.workloads.cron import ScheduleError
 from controllers.cron_job.schedule import MISSED_MAX, Due, Schedule
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.cron_job_pb2 import CronJob, CronJobStatus
+    from steersman.batch.v1 import CronJob, CronJobStatus
 
 SCHEDULED_AT = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 # A last start that is further in the future is from a wrong clock, and ignored.

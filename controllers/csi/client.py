@@ -23,7 +23,7 @@ from component_base.node_channels import NodeChannel
 from controllers.csi.driver_node import DriverNode, driver_node, is_reachable, pick
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.core.v1 import PersistentVolume
 
 M = TypeVar("M", bound=Message)
 

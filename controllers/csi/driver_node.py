@@ -12,9 +12,8 @@ from steersman.rules.pods.node_affinity import NAME_FIELD, NodeTerm, node_term
 from component_base.node_channels import address_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
-    from steersman.storage.v1.csi_node_pb2 import CSINode
+    from steersman.core.v1 import Node, PersistentVolume
+    from steersman.storage.v1 import CSINode
 
 
 @dataclass(frozen=True)

@@ -24,7 +24,7 @@ from controllers.daemon_set.placement import Placement, node_of
 from controllers.ownership.revisions import REVISION_LABEL
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 # Maximum number of pods created or deleted in one round.
 BURST = 250

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from steersman.rules.workloads.templates import is_stored_form
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import PodTemplateSpec
+    from steersman.core.v1 import PodTemplateSpec
 
 HASH_LABEL = "pod-template-hash"
 

@@ -14,7 +14,7 @@ from steersman.rules.conditions import FINISHED, condition, is_ready, set_condit
 from steersman.rules.workloads.int_or_string import scaled_value
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 DISRUPTION_ALLOWED, DISRUPTION_TARGET = "DisruptionAllowed", "DisruptionTarget"
 SUFFICIENT, INSUFFICIENT, SYNC_FAILED = "SufficientPods", "InsufficientPods", "SyncFailed"

@@ -13,7 +13,7 @@ from steersman.rules.services.ip_families import family_of
 from controllers.endpoint_slice.distribution import Ports
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 
 def ports_of(service: Service, pod: Pod) -> Ports:

@@ -21,7 +21,7 @@ from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointHints, F
 from steersman.rules.conditions import is_ready
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1 import Node
 
 ZONE_LABEL = "topology.kubernetes.io/zone"
 TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"

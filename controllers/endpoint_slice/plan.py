@@ -26,7 +26,7 @@ from controllers.endpoint_slice.endpoint import address_of, endpoint_of, ports_o
 from controllers.endpoint_slice.hints import Topology, set_hints
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 MANAGED_BY = "endpointslice-controller.k8s.io"
 HEADLESS_LABEL = "service.kubernetes.io/headless"

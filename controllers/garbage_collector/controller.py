@@ -20,7 +20,7 @@ from controllers.garbage_collector.plan import FOREGROUND, ORPHAN, Disposition, 
 from controllers.objects import ApiObject, last_known
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import OwnerReference
+    from steersman.meta.v1 import OwnerReference
 
 log = structlog.get_logger(__name__)
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from controllers.objects import ApiObject
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import OwnerReference
+    from steersman.meta.v1 import OwnerReference
 
 ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from steersman.rules.validation.workloads.autoscaling import PERIOD_S_MAX, STABILIZATION_S_MAX
 
 if TYPE_CHECKING:
-    from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import HPAScalingPolicy, HPAScalingRules
+    from steersman.autoscaling.v2 import HPAScalingPolicy, HPAScalingRules
 
 
 class ReplicaCount(NamedTuple):

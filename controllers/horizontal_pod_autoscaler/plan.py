@@ -28,7 +28,7 @@ from controllers.horizontal_pod_autoscaler.pods import Readiness
 from controllers.horizontal_pod_autoscaler.recommendation import Recommendation, Tolerance, recommend
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
 

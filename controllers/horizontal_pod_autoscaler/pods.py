@@ -16,7 +16,7 @@ from steersman.rules.nodes.failover import is_replaceable
 from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Sample
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
     from steersman.messages.types import Quantity
 
 

@@ -26,7 +26,7 @@ from controllers.horizontal_pod_autoscaler.metrics import MetricsError, Reading,
 from controllers.horizontal_pod_autoscaler.pods import CountedPods, Readiness, group, request_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 
 @dataclass(frozen=True)

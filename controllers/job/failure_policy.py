@@ -7,8 +7,8 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job, PodFailurePolicyOnExitCodesRequirement, PodFailurePolicyRule
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.batch.v1 import Job, PodFailurePolicyOnExitCodesRequirement, PodFailurePolicyRule
+    from steersman.core.v1 import Pod
 
 
 @dataclass(frozen=True)

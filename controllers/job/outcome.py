@@ -17,8 +17,8 @@ from controllers.job.pods import NUMBER_MAX, has_failed, is_indexed
 from controllers.job.tally import Tally
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job, SuccessPolicyRule
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.batch.v1 import Job, SuccessPolicyRule
+    from steersman.core.v1 import Pod
 
 SUCCESS, FAILURE = "SuccessCriteriaMet", "FailureTarget"
 # Final conditions, which follow when all pods have ended and are counted.

@@ -21,8 +21,8 @@ from controllers.ownership.creation_failure import REPLICA_FAILURE, TOO_MANY_PEN
 from controllers.ownership.deletion_rank import rank_for_deletion
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job, JobStatus
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.batch.v1 import Job, JobStatus
+    from steersman.core.v1 import Pod
 
 # Maximum number of pods created or deleted in one round.
 BURST = 500

@@ -9,8 +9,8 @@ from steersman.clock import from_timestamp
 from steersman.rules.conditions import FINISHED, condition
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.batch.v1 import Job
+    from steersman.core.v1 import Pod
 
 FINALIZER = "batch.kubernetes.io/job-tracking"
 INDEX = "batch.kubernetes.io/job-completion-index"

@@ -22,8 +22,8 @@ from controllers.job.failure_policy import reaction_to
 from controllers.job.pods import NUMBER_MAX, finished_at, has_failed, index_failures, index_of, is_indexed, is_tracked
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.batch.v1 import Job
+    from steersman.core.v1 import Pod
 
 # Limits the size of the status, and the pods that one round handles.
 NOTED_MAX = 500

@@ -12,7 +12,7 @@ from controllers.job.pods import INDEX, INDEX_FAILURES, INDEX_IGNORED_FAILURES, 
 from controllers.ownership.template import PREFIX_CHARACTERS_MAX, pod_from
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.job_pb2 import Job
+    from steersman.batch.v1 import Job
 
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 

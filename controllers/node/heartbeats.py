@@ -29,8 +29,8 @@ from steersman.rules.nodes.heartbeats import (
 )
 
 if TYPE_CHECKING:
-    from steersman.coordination.v1.lease_pb2 import Lease
-    from steersman.core.v1.node_pb2 import Node
+    from steersman.coordination.v1 import Lease
+    from steersman.core.v1 import Node
 
 # Nodes that were silent for this share of the grace period do not count as ready: when all nodes are cut off at once,
 # the first one to miss its renewal must not be taken for the only one. More than a renewal takes.

@@ -16,7 +16,7 @@ from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 from steersman.rules.tolerations import toleration_s
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 _PRESSURE = {
     "MemoryPressure": "node.kubernetes.io/memory-pressure",

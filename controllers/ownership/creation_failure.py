@@ -9,10 +9,9 @@ from typing import TYPE_CHECKING
 from steersman.rules.conditions import set_condition
 
 if TYPE_CHECKING:
-    from steersman.apps.v1.replica_set_pb2 import ReplicaSetStatus
-    from steersman.batch.v1.job_pb2 import JobStatus
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.core.v1.replication_controller_pb2 import ReplicationControllerStatus
+    from steersman.apps.v1 import ReplicaSetStatus
+    from steersman.batch.v1 import JobStatus
+    from steersman.core.v1 import Pod, ReplicationControllerStatus
 
 REPLICA_FAILURE = "ReplicaFailure"
 TOO_MANY_PENDING = "TooManyPendingPods"

@@ -10,7 +10,7 @@ from steersman.clock import from_timestamp
 from steersman.rules.conditions import available_at, is_ready
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 
 def rank_for_deletion(pods: Sequence[Pod]) -> list[Pod]:

@@ -14,7 +14,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 if TYPE_CHECKING:
-    from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+    from steersman.discovery.v1 import EndpointSlice
 
     from controllers.ownership.kinds import Owned, Owner
 

@@ -29,7 +29,7 @@ from controllers.ownership.claim import claim, selector_of
 from controllers.ownership.expectations import Expectations
 
 if TYPE_CHECKING:
-    from steersman.meta.v1.object_meta_pb2 import OwnerReference
+    from steersman.meta.v1 import OwnerReference
 
     from controllers.ownership.kinds import Owned, Owner, Workload
 

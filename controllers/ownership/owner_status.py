@@ -16,8 +16,7 @@ from steersman.resource import ResourceClient
 from controllers.ownership.expectations import Expectations
 
 if TYPE_CHECKING:
-    from steersman.batch.v1.cron_job_pb2 import CronJob, CronJobStatus
-    from steersman.batch.v1.job_pb2 import Job, JobStatus
+    from steersman.batch.v1 import CronJob, CronJobStatus, Job, JobStatus
 
 
 O = TypeVar("O", bound="Job | CronJob")  # noqa: E741

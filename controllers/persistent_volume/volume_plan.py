@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
 
 AVAILABLE, BOUND, RELEASED, FAILED = "Available", "Bound", "Released", "Failed"
 

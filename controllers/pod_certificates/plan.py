@@ -15,7 +15,7 @@ from steersman.server.pki import Authority, renewal_time
 from component_base.certificates.pod_identity import spiffe_id
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 # Tolerates clock skew between machines. The apiserver accepts 5 minutes.
 BACKDATED = timedelta(minutes=2)

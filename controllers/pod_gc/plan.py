@@ -10,8 +10,7 @@ from steersman.rules.conditions import FINISHED, is_ready
 from steersman.rules.nodes.failover import OUT_OF_SERVICE
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Node, Pod
 
 EVICTED = "Evicted"
 

@@ -18,7 +18,7 @@ from controllers.replica_set import replacements
 from controllers.replica_set.replacements import Surplus
 
 if TYPE_CHECKING:
-    from steersman.core.v1.replication_controller_pb2 import ReplicationControllerStatus
+    from steersman.core.v1 import ReplicationControllerStatus
 
     from controllers.ownership.kinds import ReplicaOwner
 

@@ -23,7 +23,7 @@ from controllers.ownership.revisions import REVISION_LABEL
 from controllers.stateful_set.identity import ordinal_of, ordinals_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 PARALLEL, ON_DELETE = "Parallel", "OnDelete"
 # Maximum number of pods created in one round.

@@ -23,10 +23,8 @@ from steersman.rules.volumes.csi_volumes import attachment_name, unique_name
 from controllers.pod_gc.plan import is_out_of_service
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
+    from steersman.core.v1 import Node, PersistentVolume, Pod
+    from steersman.storage.v1 import VolumeAttachment
 
 
 @dataclass(frozen=True)

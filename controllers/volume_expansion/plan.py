@@ -17,7 +17,7 @@ from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim,
 from steersman.rules.conditions import set_condition
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.core.v1 import PersistentVolume
 
 STORAGE = "storage"
 RESIZING, FILE_SYSTEM_PENDING = "Resizing", "FileSystemResizePending"

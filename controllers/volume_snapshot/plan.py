@@ -18,7 +18,7 @@ from controllers.csi import parameters
 from controllers.csi.driver_node import DriverNode
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+    from steersman.core.v1 import PersistentVolume
 
 # The names are those of Kubernetes' snapshot controller.
 _PREFIX = "snapshot.storage.kubernetes.io"

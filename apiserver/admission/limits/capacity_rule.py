@@ -12,8 +12,7 @@ from steersman.rules.quota import pod_amounts
 from apiserver import errors
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Node, Pod
 
 PODS = "pods"
 Amounts = Mapping[str, Decimal]

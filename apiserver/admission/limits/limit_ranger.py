@@ -19,8 +19,7 @@ from apiserver.registry.registry import Registry
 from apiserver.watchcache.cache import WatchCache
 
 if TYPE_CHECKING:
-    from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
-    from steersman.core.v1.pod_pb2 import PodSpec
+    from steersman.core.v1 import PersistentVolumeClaim, PodSpec
     from steersman.messages.types import Quantity
 
 Amounts = dict[str, Decimal]

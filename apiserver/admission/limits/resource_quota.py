@@ -13,6 +13,7 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from steersman import quantity
+from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.resource_quota_pb2 import ResourceQuota
 from steersman.rules import quota as rules_quota
 from steersman.rules.quota import Usage
@@ -144,7 +145,7 @@ class QuotaCharge(WriteGuard):
     def _check(self, quota: ResourceQuota, resource: str, used: Usage, added: Usage) -> None:
         write = self._write
         name = write.obj.metadata.name or write.obj.metadata.generate_name
-        if resource == "pods" and write.operation == CREATE and rules_quota.applies(quota, resource, write.obj):
+        if isinstance(write.obj, Pod) and write.operation == CREATE and rules_quota.applies(quota, resource, write.obj):
             missing = rules_quota.unsaid(write.obj, quota.spec.hard)
             if missing:
                 why = f"quota {quota.metadata.name!r} requires every container to set {', '.join(missing)}"

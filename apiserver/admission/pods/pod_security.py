@@ -15,8 +15,7 @@ from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAtt
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.container_pb2 import Container, EphemeralContainerCommon
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Container, EphemeralContainerCommon, Pod
 
 SHOWN_MAX = 8
 

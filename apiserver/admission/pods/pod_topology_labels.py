@@ -10,7 +10,7 @@ from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, WriteAtt
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
 

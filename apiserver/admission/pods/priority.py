@@ -13,8 +13,8 @@ from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import CacheEntry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
-    from steersman.scheduling.v1.priority_class_pb2 import PriorityClass
+    from steersman.core.v1 import Pod
+    from steersman.scheduling.v1 import PriorityClass
 
 
 class Priority(AdmissionPlugin):

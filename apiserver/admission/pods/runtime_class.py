@@ -12,7 +12,7 @@ from apiserver.admission.plugin import CREATE, AdmissionPlugin, WriteAttributes
 from apiserver.registry.registry import Registry
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 
 class RuntimeClasses(AdmissionPlugin):

@@ -19,7 +19,7 @@ from apiserver.registry.spec_cache import SpecCache
 from apiserver.registry.system_fields import copy_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod, PodSpec
+    from steersman.core.v1 import Pod, PodSpec
 
 DEFAULT = "default"
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"

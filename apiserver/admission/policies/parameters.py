@@ -14,7 +14,7 @@ from apiserver.registry.registry import Registry
 from apiserver.watchcache.watcher import WatchSelector
 
 if TYPE_CHECKING:
-    from steersman.admissionregistration.v1.parameters_pb2 import ParamKind, ParamRef
+    from steersman.admissionregistration.v1 import ParamKind, ParamRef
 
 DENY = "Deny"
 

@@ -20,7 +20,7 @@ from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 
 if TYPE_CHECKING:
-    from steersman.core.v1.pod_pb2 import Pod
+    from steersman.core.v1 import Pod
 
 # The apiserver updates the budget itself. The caller needs no permission to write it.
 _USER = User("system:apiserver", (MASTERS,))

@@ -25,7 +25,7 @@ from apiserver.watchcache.watcher import WatchSelector
 from component_base.node_channels import NodeChannel, address_of
 
 if TYPE_CHECKING:
-    from steersman.core.v1.node_pb2 import Node
+    from steersman.core.v1 import Node
 
 _SEARCH = "/steersman.nodeagent.v1.Logs/Search"
 PATTERN_BYTES_MAX = 1000
