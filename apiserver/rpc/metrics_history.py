@@ -13,10 +13,11 @@ import grpc
 from steersman.metrics.v1 import metrics_pb2
 from steersman.metrics.v1.metrics_pb2 import QueryRangeRequest, QueryRangeResponse
 
-from apiserver import errors, http_client
+from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
+from component_base import http_client
 
 SERVICE: str = metrics_pb2.DESCRIPTOR.services_by_name["Metrics"].full_name
 RESOURCE = "metrics.metrics.k8s.io"

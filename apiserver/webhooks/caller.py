@@ -13,8 +13,8 @@ from google.protobuf.message import Message
 from steersman._base.transport import ChannelOptions, open_channel
 from steersman.server.tls import TLSFileError, client_context
 
-from apiserver import http_client
 from apiserver.webhooks.addresses import NoServer, Server, ServerFinder
+from component_base import http_client
 
 if TYPE_CHECKING:
     from apiserver.webhooks.addresses import ClientConfig

@@ -14,19 +14,20 @@ from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.probe_pb2 import HTTPGetAction, HTTPHeader, LifecycleHandler, ProbeHandler, TCPSocketAction
 from steersman.meta.v1.values_pb2 import IntOrString
 
+from component_base import http_client
 from nodeagent.cri.runtime import RuntimeService
 from nodeagent.errors import RuntimeFailedError
 from nodeagent.pod.config.env import expand_probe_command
 
 OUTPUT_CHARACTERS_MAX = 1024
-HEAD_BYTES_MAX = 64 * 1024
-HEADERS_MAX = 100
 REDIRECTS = frozenset({301, 302, 303, 307, 308})
 REDIRECTS_MAX = 10
 USER_AGENT = "kube-probe/1.34"
 HOOK_USER_AGENT = "kube-lifecycle/1.34"
 # Characters of a path that are sent as they are.
 _UNESCAPED = "/%!$&'()*+,;=:@[]"
+# The request has no body, so Go's client drops these headers.
+_BODY_HEADERS = frozenset({"Content-Length", "Transfer-Encoding", "Trailer"})
 
 
 @dataclass(frozen=True)
@@ -102,7 +103,7 @@ class ProbeHandlers:
                 result = await work
         except TimeoutError:
             result = ProbeResult(False, f"no answer within {timeout_s:g} s")
-        except (OSError, ValueError, EOFError, asyncio.IncompleteReadError) as error:
+        except (OSError, ValueError) as error:
             result = ProbeResult(False, str(error) or type(error).__name__)
         if not result.ok and timeout.has_stalled:
             # The runtime, gRPC and the container have timeouts of their own, which ran on.
@@ -148,9 +149,12 @@ async def _http(action: HTTPGetAction, target: ProbeTarget, *, is_hook: bool) ->
     path = action.path if action.path.startswith("/") else f"/{action.path}"
     url = f"{(action.scheme or 'HTTP').lower()}://{place}:{_port(action.port, target.container)}{path}"
     for _ in range(REDIRECTS_MAX + 1):
-        status, location = await _get(url, action.http_headers, HOOK_USER_AGENT if is_hook else USER_AGENT)
-        if status is None:
-            return ProbeResult(False, "the answer is not HTTP")
+        try:
+            response = await _get(url, action.http_headers, HOOK_USER_AGENT if is_hook else USER_AGENT)
+        except http_client.RequestFailed as error:
+            return ProbeResult(False, f"GET {url}: {error}")
+        status = response.status
+        location = response.headers.get("location", "") if status in REDIRECTS else ""
         following = urljoin(url, location)
         if not location or urlsplit(following).hostname != urlsplit(url).hostname:
             break
@@ -162,8 +166,8 @@ async def _http(action: HTTPGetAction, target: ProbeTarget, *, is_hook: bool) ->
     return ProbeResult(False, f"HTTP probe failed with statuscode: {status}")
 
 
-async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> tuple[int | None, str]:
-    """Return the status of a response (None: it is not HTTP), and where it redirects to ("" if it does not)."""
+async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> http_client.Response:
+    """Return the response to a GET request, without reading its body."""
     parts = urlsplit(url)
     context: ssl.SSLContext | None = None
     if parts.scheme == "https":
@@ -171,33 +175,16 @@ async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> tuple[
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
-    defaults = {"Host": parts.netloc, "User-Agent": user_agent, "Accept": "*/*", "Connection": "close"}
-    # A name may stand twice. An empty value removes a default, except for the host.
-    own = [(each.name.title(), each.value) for each in given if each.value or each.name.title() != "Host"]
-    headers = [(name, value) for name, value in defaults.items() if name not in dict(own)]
-    headers += [(name, value) for name, value in own if value or name not in defaults]
-    headers.sort(key=lambda header: header[0] != "Host")
+    own = [(each.name.title(), each.value.strip(" \t")) for each in given if each.name.title() not in _BODY_HEADERS]
+    # A name may stand twice, and an empty value removes a default. Neither is true of the host.
+    headers = [("Host", next((value for name, value in own if name == "Host" and value), parts.netloc))]
+    defaults = {"User-Agent": user_agent, "Accept": "*/*", "Connection": "close"}
+    headers += [(name, value) for name, value in defaults.items() if name not in dict(own)]
+    headers += [(name, value) for name, value in own if name != "Host" and (value or name not in defaults)]
     path = quote(parts.path or "/", _UNESCAPED) + (f"?{quote(parts.query, _UNESCAPED + '?')}" if parts.query else "")
-    lines = [f"GET {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers)]
     port = parts.port if parts.port is not None else 443 if context is not None else 80
-    reader, writer = await asyncio.open_connection(parts.hostname, port, ssl=context, limit=HEAD_BYTES_MAX)
-    try:
-        writer.write("\r\n".join([*lines, "", ""]).encode())
-        await writer.drain()
-        words = (await reader.readline()).decode(errors="replace").split(" ", 2)
-        if len(words) < 2 or not words[0].startswith("HTTP/") or not words[1].isdigit():
-            return None, ""
-        status = int(words[1])
-        if status in REDIRECTS:
-            for _ in range(HEADERS_MAX):
-                name, _, value = (await reader.readline()).decode(errors="replace").partition(":")
-                if name.lower() == "location":
-                    return status, value.strip()
-                if not name.strip():
-                    break
-        return status, ""
-    finally:
-        writer.close()
+    server = http_client.Server(parts.hostname or "", port, parts.hostname or "", context)
+    return await http_client.request(server, "GET", path, headers, bytes_max=None)
 
 
 async def _grpc(ip: str, port: int, service: str, timeout_s: float) -> ProbeResult:

@@ -41,7 +41,7 @@ async def http(answer: bytes) -> AsyncIterator[tuple[int, list[bytes]]]:
             asked.append(await reader.readuntil(b"\r\n\r\n"))
             writer.write(answer)
             await writer.drain()
-        except asyncio.IncompleteReadError:
+        except (asyncio.IncompleteReadError, ConnectionError):
             pass
         writer.close()
 
@@ -87,6 +87,64 @@ async def test_http_redirects_are_followed_within_the_host(handlers: ProbeHandle
     async with http(b"HTTP/1.1 307 Again\r\nlocation: /\r\n\r\n") as (port, asked):
         assert await probe(handlers, get(port)) == ProbeResult(False, "more than 10 redirects")
         assert len(asked) == 11
+
+
+OK = b"HTTP/1.1 200 OK\r\n\r\n"
+
+
+@pytest.mark.parametrize(
+    ("answer", "is_ok"),
+    [
+        pytest.param(b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\nLink: </a>\r\n\r\n" + OK, True, id="1xx"),
+        pytest.param(b"HTTP/1.0 200 OK\r\n\r\nuntil the end of the connection", True, id="HTTP/1.0"),
+        pytest.param(b"HTTP/1.1 200\n\n", True, id="no reason, bare line feeds"),
+        pytest.param(b"HTTP/1.1 200 OK: fine\r\nX Frame : a\r\n\r\n", True, id="spaces in a name"),
+        pytest.param(b"HTTP/1.1 200 OK\r\nCookie: " + b"a" * 100_000 + b"\r\n\r\n", True, id="long header"),
+        pytest.param(b"HTTP/1.1 200 OK\r\nContent-Length: 9999999999\r\n\r\n" + b"a" * 20_000, True, id="long body"),
+        pytest.param(b"HTTP/1.1 200 OK\r\nServer: x", False, id="truncated head"),
+        pytest.param(b"HTTP/x 200 OK\r\n\r\n", False, id="invalid version"),
+        pytest.param(b"HTTP/1.1 200 OK\r\nContent-Length: many\r\n\r\n", False, id="invalid length"),
+        pytest.param(b"HTTP/1.1 200 OK\r\nA:" + b" " * 60_000 + b"\0\r\n\r\n", False, id="invalid value"),
+        pytest.param(b"HTTP/1.1 103 Hints\r\n\r\n" * 20_000 + OK, False, id="too many 1xx"),
+    ],
+)
+async def test_http_responses_are_parsed_as_by_the_kubelet(handlers: ProbeHandlers, answer: bytes, is_ok: bool) -> None:
+    async with http(answer) as (port, _):
+        result = await handlers.probe(get(port), ProbeTarget(CONTAINER, "c", "127.0.0.1"), 60.0)
+    assert (result.ok, result.is_conclusive) == (is_ok, True), result.message
+
+
+async def test_a_switch_of_protocols_fails_a_probe(handlers: ProbeHandlers) -> None:
+    async with http(b"HTTP/1.1 101 Switching\r\nUpgrade: websocket\r\n\r\n") as (port, _):
+        handler = get(port)
+        handler.http_get.http_headers.add(name="Upgrade", value="websocket")
+        assert await probe(handlers, handler) == ProbeResult(False, "HTTP probe failed with statuscode: 101")
+
+
+async def test_a_redirect_is_followed_after_many_headers(handlers: ProbeHandlers) -> None:
+    async with http(b"HTTP/1.1 500 Error\r\n\r\n") as (broken, asked):
+        location = f"Location: http://127.0.0.1:{broken}/é\r\nLocation: /second\r\n\r\n".encode()
+        async with http(b"HTTP/1.1 302 Found\r\n" + b"Set-Cookie: a=b\r\n" * 200 + location) as (port, _):
+            assert not (await probe(handlers, get(port))).ok
+    assert asked[0].startswith(b"GET /%C3%A9 ")
+
+
+async def test_request_headers_are_sent_as_by_the_kubelet(handlers: ProbeHandlers) -> None:
+    async with http(OK) as (port, asked):
+        handler = get(port)
+        for name, value in [("Host", "a"), ("Host", "b"), ("Accept", ""), ("Content-Length", "5"), ("X", " é ")]:
+            handler.http_get.http_headers.add(name=name, value=value)
+        assert (await probe(handlers, handler)).ok
+        lines = asked[0].decode().splitlines()[1:-1]
+        assert lines == ["Host: a", "User-Agent: kube-probe/1.34", "Connection: close", "X: é"]
+
+
+async def test_a_line_break_in_a_header_fails_the_probe(handlers: ProbeHandlers) -> None:
+    async with http(OK) as (port, asked):
+        handler = get(port)
+        handler.http_get.http_headers.add(name="X", value="a\r\nInjected: b")
+        assert not (await probe(handlers, handler)).ok
+    assert not asked
 
 
 async def test_tcp(handlers: ProbeHandlers) -> None:
