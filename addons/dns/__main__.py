@@ -2,73 +2,24 @@
 
 from __future__ import annotations
 
-import argparse
-import ipaddress
-import socket
 from collections.abc import Sequence
-from pathlib import Path
 
-from steersman.server import flags, logs
+from steersman.server import logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
 
-from addons.dns.resolv_conf import resolvers_in
-
-# Link-local: the same on every node, and no query leaves it.
-ADDRESS = "169.254.20.10"
-
-EXAMPLES = """\
-  python -m addons.dns --node-name n1 --config n1.config
-  dig @169.254.20.10 web.default.svc.cluster.local
-"""
-
-
-def _address(text: str) -> str:
-    try:
-        return str(ipaddress.ip_address(text))
-    except ValueError as error:
-        raise argparse.ArgumentTypeError(str(error)) from None
-
-
-def parser() -> argparse.ArgumentParser:
-    """Return the parser of the command line."""
-    text = "Resolves the names of Services and pods for the pods of this node, and asks other resolvers for the rest."
-    result = flags.parser("addons.dns", text, examples=EXAMPLES)
-    flags.add_apiserver_flags(result)
-    group = result.add_argument_group("DNS")
-    group.add_argument("--node-name", default=socket.gethostname(), metavar="NAME", help="name of the Node object")
-    group.add_argument(
-        "--address", type=_address, default=ADDRESS, metavar="IP", help="address to listen on; created on this node"
-    )
-    group.add_argument("--port", type=int, default=53, metavar="PORT", help="port to listen on")
-    group.add_argument("--cluster-domain", default="cluster.local", metavar="DOMAIN", help="domain of the cluster")
-    group.add_argument(
-        "--resolv-conf",
-        type=Path,
-        default=Path("/etc/resolv.conf"),
-        metavar="FILE",
-        help="file with the resolvers for names outside the cluster; changes apply within a second",
-    )
-    return result
+from addons.dns import flags
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the flags and serve."""
-    given = parser().parse_args(arguments)
+    given = flags.parser().parse_args(arguments)
     logs.configure("dns", level=given.log_level, fmt=given.log_format)
     # Imported here so that --help responds immediately.
     with without_collector():
         from addons.dns import bootstrap
 
-    settings = bootstrap.DnsSettings(
-        config=given.config,
-        node_name=given.node_name,
-        address=given.address,
-        port=given.port,
-        domain=given.cluster_domain,
-        resolvers=[each for each in resolvers_in(given.resolv_conf) if each != given.address],
-        resolv_conf=given.resolv_conf,
-    )
+    settings = flags.settings_of(given)
     run(lambda stop: bootstrap.serve(settings, stop))
 
 

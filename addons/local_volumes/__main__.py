@@ -2,76 +2,24 @@
 
 from __future__ import annotations
 
-import argparse
-import socket
 from collections.abc import Sequence
-from pathlib import Path
 
-from steersman.quantity import QuantityError, parse
-from steersman.server import flags, logs
+from steersman.server import logs
 from steersman.server.imports import without_collector
 from steersman.server.run import run
 
-EXAMPLES = """\
-  python -m addons.local_volumes --node-name n1 --pool-size 200Gi
-  python -m addons.local_volumes --root-dir /var/lib/steersman/volumes --cleanup
-"""
-
-
-def _bytes(text: str) -> int:
-    try:
-        value = int(parse(text))
-    except QuantityError as error:
-        raise argparse.ArgumentTypeError(str(error)) from None
-    if value < 0:
-        raise argparse.ArgumentTypeError("must not be negative")
-    return value
-
-
-def parser() -> argparse.ArgumentParser:
-    """Return the parser of the command line."""
-    text = "Serves volumes on the disk of this node, with real sizes, growth, snapshots and clones (local.steersman)."
-    result = flags.parser("addons.local_volumes", text, examples=EXAMPLES)
-    group = result.add_argument_group("volumes")
-    group.add_argument("--node-name", default=socket.gethostname().lower(), metavar="NAME", help="name of the Node")
-    group.add_argument(
-        "--root-dir",
-        type=Path,
-        default=Path("/var/lib/steersman/volumes"),
-        metavar="DIR",
-        help="folder on the disk that has the volumes",
-    )
-    group.add_argument(
-        "--plugin-registrations",
-        type=Path,
-        default=Path("/var/lib/steersman/nodeagent/plugins_registry"),
-        metavar="DIR",
-        help="folder in which the node agent finds the sockets of plugins",
-    )
-    group.add_argument(
-        "--pool-size",
-        type=_bytes,
-        default=0,
-        metavar="QUANTITY",
-        help="space for all volumes together, which is taken from the disk as they fill; it can grow later, but not "
-        "shrink; 0: half of the free disk",
-    )
-    group.add_argument(
-        "--cleanup", action="store_true", help="unmount all volumes of a driver that does not run, and exit"
-    )
-    return result
+from addons.local_volumes import flags
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the flags and serve."""
-    given = parser().parse_args(arguments)
+    given = flags.parser().parse_args(arguments)
     logs.configure("local-volumes", level=given.log_level, fmt=given.log_format)
-    root = given.root_dir.resolve()
     if given.cleanup:
         from addons.local_volumes.pool import PoolError, clean_up
 
         try:
-            clean_up(root)
+            clean_up(given.root_dir.resolve())
         except PoolError as error:
             raise SystemExit(f"error: {error}") from None
         return
@@ -79,7 +27,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     with without_collector():
         from addons.local_volumes import bootstrap
 
-    settings = bootstrap.DriverSettings(given.node_name, root, given.plugin_registrations.resolve(), given.pool_size)
+    settings = flags.settings_of(given)
     run(lambda stop: bootstrap.serve(settings, stop))
 
 

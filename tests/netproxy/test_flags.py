@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from netproxy.__main__ import duration_s, parser
+from netproxy.flags import duration_s, parser
 
 
 def run(*arguments: str) -> subprocess.CompletedProcess[str]:

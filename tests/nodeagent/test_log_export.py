@@ -13,7 +13,7 @@ from steersman.clock import RealClock
 from steersman.server.grpc_server import GrpcServer
 
 from nodeagent.log_export import log_tail, process
-from nodeagent.log_export.__main__ import METHOD
+from nodeagent.log_export.collector import METHOD
 from nodeagent.log_export.exporter import Exporter
 from tests.support.node_logs import NodeLogs
 
