@@ -2,12 +2,13 @@
 
 gRPC clients within the cluster get the addresses of pods from it, by xDS.
 
-    routes.py          routes as they are in the table
-    routing_table.py   Ingresses and routes of Gateways -> table, certificates and problems. Pure.
+    routing/           Ingresses and routes of Gateways -> table, certificates and problems
+        routing_table.py       builds the table. Pure.
+        routes.py              routes as they are in the table
+        annotations.py         options of ingress-nginx that are honoured
+        path_patterns.py       regular expressions for paths
+        cors.py, source_ranges.py    settings for the scripts with these names
     gateway_api/       Gateways and their routes
-    annotations.py     options of ingress-nginx that are honoured
-    path_patterns.py   regular expressions for paths
-    cors.py, source_ranges.py    settings for the scripts with these names
     backends.py        Services and EndpointSlices -> addresses
     xds/               the same for gRPC clients within the cluster
     controller.py      follows the objects, updates nginx, and reports problems

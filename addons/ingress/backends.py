@@ -12,7 +12,7 @@ from steersman.discovery.v1 import EndpointSlice
 from steersman.rules.services.endpoints import takes_requests
 from steersman.rules.validation.networking.addresses import reachable
 
-from addons.ingress.routes import Backend
+from addons.ingress.routing.routes import Backend
 from component_base import apiserver_addresses
 from component_base.certificates.pod_identity import ACCOUNTS
 

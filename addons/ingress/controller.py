@@ -19,15 +19,15 @@ from steersman.rules.services import kube_api
 
 from addons.ingress.acme.certificate_requests import CERT_MANAGER, Requests, requests_of, without_acme
 from addons.ingress.backends import Backends
-from addons.ingress.certificates import Certificates
 from addons.ingress.engine import EngineError
 from addons.ingress.gateway_api.attachment import Attachments
 from addons.ingress.gateway_api.follower import GatewayFollower
 from addons.ingress.gateway_api.references import TLS_TYPE
-from addons.ingress.password_files import PasswordFiles
 from addons.ingress.problem_events import REPORT_AGAIN_S, ProblemEvents
-from addons.ingress.routes import Route, SecretName, owner_label
-from addons.ingress.routing_table import CONTROLLER, DEFAULT_CLASS, RoutingTable, compile_table, is_ours
+from addons.ingress.routing.certificates import Certificates
+from addons.ingress.routing.password_files import PasswordFiles
+from addons.ingress.routing.routes import Route, SecretName, owner_label
+from addons.ingress.routing.routing_table import CONTROLLER, DEFAULT_CLASS, RoutingTable, compile_table, is_ours
 
 log = structlog.get_logger(__name__)
 

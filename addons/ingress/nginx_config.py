@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from addons.ingress.annotations import HEADER_BYTES_MAX, Options
-from addons.ingress.path_patterns import MATCH_STEPS_MAX
+from addons.ingress.routing.annotations import HEADER_BYTES_MAX, Options
+from addons.ingress.routing.path_patterns import MATCH_STEPS_MAX
 
 MODULES = Path("/usr/lib/nginx/modules")
 # In a folder of its own, because nginx gives everybody access to its sockets.

@@ -17,7 +17,7 @@ from steersman.clock import RealClock
 
 from addons.ingress.engine import Engine
 from addons.ingress.nginx_config import EngineSettings
-from addons.ingress.routing_table import compile_table
+from addons.ingress.routing.routing_table import compile_table
 from tests.bench.figures import Figure
 from tests.store.process import free_port
 from tests.support.ingress.objects import ingress

@@ -13,9 +13,9 @@ from steersman.networking.v1 import Ingress
 from steersman.server.pki import renewal_time
 
 from addons.ingress.acme.issuers import CLUSTER
-from addons.ingress.annotations import HOST
 from addons.ingress.gateway_api.references import TLS_TYPE
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.annotations import HOST
+from addons.ingress.routing.routes import SecretName
 
 _ISSUERS = ("cert-manager.io/cluster-issuer", "cert-manager.io/issuer")
 _OLD_REQUEST, _DEFAULT_ISSUER = "kubernetes.io/tls-acme", "letsencrypt"

@@ -36,7 +36,7 @@ from addons.ingress.acme.certificate_requests import (
 from addons.ingress.acme.client import AcmeError
 from addons.ingress.acme.host_authority import HostAuthority
 from addons.ingress.gateway_api.references import TLS_TYPE
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.routes import SecretName
 
 log = structlog.get_logger(__name__)
 

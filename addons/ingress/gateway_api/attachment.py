@@ -11,13 +11,13 @@ from typing import Any
 import structlog
 from steersman.controller.informer import Key
 
-from addons.ingress.annotations import HOST
 from addons.ingress.gateway_api.listeners import Gateway, Listener, read_gateway
 from addons.ingress.gateway_api.references import GROUP, Problem, References
 from addons.ingress.gateway_api.rules import Data, RuleError, routes_of
 from addons.ingress.gateway_api.status import PARTIALLY_INVALID, Condition
-from addons.ingress.routes import Age, Backend, HostRoutes, Route, Source
-from addons.ingress.routing_table import CONTROLLER
+from addons.ingress.routing.annotations import HOST
+from addons.ingress.routing.routes import Age, Backend, HostRoutes, Route, Source
+from addons.ingress.routing.routing_table import CONTROLLER
 
 log = structlog.get_logger(__name__)
 

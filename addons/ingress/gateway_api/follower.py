@@ -23,8 +23,8 @@ from addons.ingress.gateway_api.attachment import KINDS, Attachments, GatewayObj
 from addons.ingress.gateway_api.listeners import Gateway
 from addons.ingress.gateway_api.references import GROUP
 from addons.ingress.gateway_api.status import Condition, merged
-from addons.ingress.routes import Source
-from addons.ingress.routing_table import CONTROLLER
+from addons.ingress.routing.routes import Source
+from addons.ingress.routing.routing_table import CONTROLLER
 
 log = structlog.get_logger(__name__)
 

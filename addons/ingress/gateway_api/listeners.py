@@ -11,11 +11,11 @@ from steersman.messages import codec
 from steersman.meta.v1 import LabelSelector
 from steersman.rules.selectors import EVERYTHING, NOTHING, Selector, SelectorError, of_message
 
-from addons.ingress.annotations import HOST
 from addons.ingress.gateway_api.references import GROUP, Problem, References
 from addons.ingress.gateway_api.rules import Data
 from addons.ingress.gateway_api.status import Condition
-from addons.ingress.routes import Age, SecretName
+from addons.ingress.routing.annotations import HOST
+from addons.ingress.routing.routes import Age, SecretName
 
 LISTENERS_MAX = 64
 # Protocol -> port and kinds of routes. gRPC needs HTTP/2, which nginx has with TLS only.

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from addons.ingress.gateway_api.rules import Data
-from addons.ingress.routes import Backend, SecretName
+from addons.ingress.routing.routes import Backend, SecretName
 
 GROUP = "gateway.networking.k8s.io"
 TLS_TYPE = "kubernetes.io/tls"

@@ -6,11 +6,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeVar
 
-from addons.ingress.annotations import HOST, SECONDS_MAX, Options
-from addons.ingress.cors import cors_rules
-from addons.ingress.path_patterns import for_whole_paths
-from addons.ingress.routes import Backend, Route, Rule, owner_label
-from addons.ingress.routing_table import CHARACTERS_OF_A_ROUTE, PATH_CHARACTERS_MAX
+from addons.ingress.routing.annotations import HOST, SECONDS_MAX, Options
+from addons.ingress.routing.cors import cors_rules
+from addons.ingress.routing.path_patterns import for_whole_paths
+from addons.ingress.routing.routes import Backend, Route, Rule, owner_label
+from addons.ingress.routing.routing_table import CHARACTERS_OF_A_ROUTE, PATH_CHARACTERS_MAX
 
 Data = Mapping[str, Any]
 T = TypeVar("T")

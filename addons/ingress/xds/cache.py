@@ -15,7 +15,7 @@ from google.protobuf.message import Message
 from steersman.controller.informer import Key
 
 from addons.ingress.backends import Backends
-from addons.ingress.routes import Backend, Route
+from addons.ingress.routing.routes import Backend, Route
 from addons.ingress.xds import resources, targets
 from component_base.certificates.pod_identity import spiffe_id, uses_mtls
 

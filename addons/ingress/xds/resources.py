@@ -23,7 +23,7 @@ from google.protobuf.wrappers_pb2 import BoolValue
 from steersman._client.xds import CERTIFICATE_PROVIDER
 from steersman.server.flags import split_host_port
 
-from addons.ingress.routes import Route
+from addons.ingress.routing.routes import Route
 
 _ADS = ConfigSource(ads=AggregatedConfigSource())
 _TLS_SOCKET = "envoy.transport_sockets.tls"

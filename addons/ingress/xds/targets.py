@@ -15,7 +15,7 @@ from steersman.controller.informer import Key
 from steersman.core.v1 import Service
 from steersman.server.flags import split_host_port
 
-from addons.ingress.routes import Backend
+from addons.ingress.routing.routes import Backend
 
 _LABEL = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
 _PORT = r"[a-z0-9](?:[-a-z0-9]{0,13}[a-z0-9])?"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from addons.ingress.gateway_api.attachment import Attachments, GatewayObjects, attach
-from addons.ingress.routing_table import CONTROLLER
+from addons.ingress.routing.routing_table import CONTROLLER
 
 HTTP = {"name": "http", "port": 80, "protocol": "HTTP"}
 HTTPS = {"name": "https", "port": 443, "protocol": "HTTPS", "tls": {"certificateRefs": [{"name": "web-tls"}]}}

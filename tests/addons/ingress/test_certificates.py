@@ -9,8 +9,8 @@ from steersman.clock import RealClock
 from steersman.controller.informer import Key
 from steersman.core.v1 import Secret
 
-from addons.ingress.certificates import NAMESPACE_BYTES_MAX, PEM_BYTES_MAX, Certificates
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.certificates import NAMESPACE_BYTES_MAX, PEM_BYTES_MAX, Certificates
+from addons.ingress.routing.routes import SecretName
 
 
 def test_one_namespace_cannot_use_up_the_memory_of_all() -> None:

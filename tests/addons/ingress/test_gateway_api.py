@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from addons.ingress.gateway_api.attachment import Attachments
-from addons.ingress.routes import SecretName
-from addons.ingress.routing_table import ROUTES_MAX, compile_table
+from addons.ingress.routing.routes import SecretName
+from addons.ingress.routing.routing_table import ROUTES_MAX, compile_table
 from tests.addons.ingress.gateways import ALL, HTTP, HTTPS, attached, gateway, route, rule
 from tests.support.ingress.objects import ingress
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.ingress.annotations import Options
+from addons.ingress.routing.annotations import Options
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
 from tests.support.ingress.objects import ingress

@@ -11,8 +11,8 @@ from steersman.discovery.v1 import EndpointSlice
 from steersman.networking.v1 import IngressClass
 
 from addons.ingress.backends import addresses
-from addons.ingress.routes import Backend
-from addons.ingress.routing_table import CONTROLLER, DEFAULT_CLASS, ROUTES_MAX, compile_table, is_ours
+from addons.ingress.routing.routes import Backend
+from addons.ingress.routing.routing_table import CONTROLLER, DEFAULT_CLASS, ROUTES_MAX, compile_table, is_ours
 from tests.support.ingress.objects import ingress
 
 

@@ -15,8 +15,8 @@ from steersman.clock import RealClock
 
 from addons.ingress.engine import Engine
 from addons.ingress.nginx_config import EngineSettings
-from addons.ingress.routes import HostRoutes
-from addons.ingress.routing_table import compile_table
+from addons.ingress.routing.routes import HostRoutes
+from addons.ingress.routing.routing_table import compile_table
 from tests.support.free_port import free_port
 
 

@@ -17,7 +17,7 @@ from addons.ingress.acme.certificate_requests import (
     renewal_of,
     requests_of,
 )
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.routes import SecretName
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 REQUEST = CertificateRequest(SecretName("shop", "tls"), "letsencrypt", ("a.example.com",))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from steersman.core.v1 import Service
 
-from addons.ingress.routes import Backend
+from addons.ingress.routing.routes import Backend
 from addons.ingress.xds.targets import parse_cluster, parse_listening, parse_target, port_of
 
 

@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from addons.ingress import path_patterns
-from addons.ingress.annotations import PREFIX
-from addons.ingress.routes import NO_RANK, Backend, Route, Rule, owner_label
+from addons.ingress.routing import path_patterns
+from addons.ingress.routing.annotations import PREFIX
+from addons.ingress.routing.routes import NO_RANK, Backend, Route, Rule, owner_label
 
 _NAME = re.compile(r"[A-Za-z0-9_-]{1,64}")
 _NUMBER = re.compile(r"[0-9]{1,6}")

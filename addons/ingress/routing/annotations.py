@@ -9,8 +9,8 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
-from addons.ingress.cors import cors_rules
-from addons.ingress.source_ranges import EVERYWHERE, Network, networks
+from addons.ingress.routing.cors import cors_rules
+from addons.ingress.routing.source_ranges import EVERYWHERE, Network, networks
 
 PREFIX = "nginx.ingress.kubernetes.io/"
 SECONDS_MAX = 86400

@@ -10,10 +10,10 @@ from typing import Any
 
 from steersman.networking.v1 import Ingress, IngressBackend, IngressClass
 
-from addons.ingress import canaries
-from addons.ingress.annotations import PREFIX, Options, aliases, is_set, options, plain_path
-from addons.ingress.path_patterns import for_prefixes
-from addons.ingress.routes import Age, Backend, HostRoutes, Route, SecretName, Source
+from addons.ingress.routing import canaries
+from addons.ingress.routing.annotations import PREFIX, Options, aliases, is_set, options, plain_path
+from addons.ingress.routing.path_patterns import for_prefixes
+from addons.ingress.routing.routes import Age, Backend, HostRoutes, Route, SecretName, Source
 
 CONTROLLER = "steersman.io/ingress"
 DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class"

@@ -17,7 +17,7 @@ from steersman.core.v1 import Secret
 from steersman.networking.v1 import Ingress
 
 from addons.ingress.gateway_api.references import TLS_TYPE
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.routes import SecretName
 
 PEM_BYTES_MAX = 64 * 1024
 # nginx has 128 MB for all. This is enough for 2000 usual certificates.

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from addons.ingress import path_patterns
-from addons.ingress.annotations import Options
+from addons.ingress.routing import path_patterns
+from addons.ingress.routing.annotations import Options
 
 # Rules without conditions come last.
 NO_RANK = (0, 0, 0, 0)

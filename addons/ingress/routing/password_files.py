@@ -11,7 +11,7 @@ from steersman.clock import Clock
 from steersman.controller.informer import Informer, Key
 from steersman.core.v1 import Secret
 
-from addons.ingress.routes import SecretName
+from addons.ingress.routing.routes import SecretName
 
 FILE = "auth"
 # One namespace must not use up the memory that all share.

@@ -1,0 +1,1 @@
+"""The routing table: routes, options and certificates, as Ingresses and Gateways describe them."""
