@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from steersman.controller.informer import Informer, Key, key_of
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.service_pb2 import Service
@@ -15,7 +13,7 @@ SERVICE_LABEL = "kubernetes.io/service-name"
 BY_SERVICE = "service"
 
 
-def _service_of(endpoint_slice: Any) -> list[str]:
+def _service_of(endpoint_slice: EndpointSlice) -> list[str]:
     name = endpoint_slice.metadata.labels.get(SERVICE_LABEL, "")
     return [f"{endpoint_slice.metadata.namespace}/{name}"] if name else []
 

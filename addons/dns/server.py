@@ -70,7 +70,9 @@ class DnsServer:
                 response.close()
                 _send(datagrams, wire.error(int.from_bytes(data[:2], "big"), wire.SERVFAIL), client)
 
-    async def _send_later(self, datagrams: socket.socket, response: Coroutine[Any, Any, bytes], client: Any) -> None:
+    async def _send_later(
+        self, datagrams: socket.socket, response: Coroutine[Any, Any, bytes], client: tuple[str, int]
+    ) -> None:
         _send(datagrams, await response, client)
 
     async def _serve_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -105,7 +107,7 @@ class DnsServer:
         await asyncio.gather(*self._waiting, return_exceptions=True)
 
 
-def _send(datagrams: socket.socket, response: bytes, client: Any) -> None:
+def _send(datagrams: socket.socket, response: bytes, client: tuple[str, int]) -> None:
     if response:
         with suppress(OSError):
             datagrams.sendto(response, client)

@@ -13,10 +13,11 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any
 
+from steersman.core.v1.service_pb2 import Service
+from steersman.discovery.v1.endpoint_slice_pb2 import Endpoint, EndpointSlice
 from steersman.rules.services.endpoints import takes_requests
 
 TTL_S = 5
@@ -50,12 +51,12 @@ def reverse_name(address: str) -> str:
     return ipaddress.ip_address(address).reverse_pointer
 
 
-def _hostname(endpoint: Any, address: str) -> str:
+def _hostname(endpoint: Endpoint, address: str) -> str:
     """Return the label of an endpoint: its hostname, or its address with dashes."""
     return str(endpoint.hostname) or address.replace(".", "-").replace(":", "-")
 
 
-def records_of(service: Any, slices: Iterable[Any], domain: str) -> Records:
+def records_of(service: Service, slices: Iterable[EndpointSlice], domain: str) -> Records:
     """Return the records of a Service.
 
     Args:
@@ -83,7 +84,7 @@ def records_of(service: Any, slices: Iterable[Any], domain: str) -> Records:
 
 
 def _add_endpoints(
-    found: dict[str, dict[int, set[ResourceRecord]]], service: Any, endpoint_slice: Any, name: str
+    found: dict[str, dict[int, set[ResourceRecord]]], service: Service, endpoint_slice: EndpointSlice, name: str
 ) -> None:
     for endpoint in endpoint_slice.endpoints:
         if not takes_requests(endpoint) and not service.spec.publish_not_ready_addresses:
@@ -111,14 +112,14 @@ class Zone:
     def __init__(self, domain: str) -> None:
         self.domain = domain.strip(".").lower()
         self.generation = 0
-        self._services: dict[Any, Records] = {}
+        self._services: dict[Hashable, Records] = {}
         self._records: dict[str, dict[int, Counter[ResourceRecord]]] = {}
         # Names that have no records, but names below them that do: they exist.
         self._parents: Counter[str] = Counter()
         version = {f"dns-version.{self.domain}": {TXT: frozenset({ResourceRecord(VERSION)})}}
         self.replace("", version)
 
-    def replace(self, service: Any, records: Records) -> None:
+    def replace(self, service: Hashable, records: Records) -> None:
         """Replace the records of a Service; empty ones remove it."""
         before = self._services.pop(service, {})
         if records:

@@ -14,6 +14,7 @@ from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer, Key
+from steersman.core.v1.service_pb2 import Service
 from steersman.networking.v1 import Ingress, IngressClass
 from steersman.rules.services import kube_api
 
@@ -165,7 +166,7 @@ class IngressController:
         classes = {each.metadata.name: each for each in self._classes.shared.list()}
         return [each for each in self._ingresses.shared.list() if is_ours(each, classes)]
 
-    def _refer(self, old: Any, new: Any) -> None:
+    def _refer(self, old: Service | None, new: Service | None) -> None:
         if old is None or new is None:
             self._gateways.refresh()
 

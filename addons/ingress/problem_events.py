@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.clock import Clock
 from steersman.controller.event_recorder import EventRecorder
+
+if TYPE_CHECKING:
+    pass
 
 # Events are kept for an hour, and a lasting problem should have one.
 REPORT_AGAIN_S = 1800.0

@@ -44,7 +44,7 @@ def render(cluster: Cluster) -> str:
     optional = {"cloud-controller-manager": (cluster.has_cloud, 10253), "ingress": (cluster.has_ingress, 10254)}
     components = _CONTROL_PLANE | {name: port for name, (is_there, port) in optional.items() if is_there}
 
-    def job(name: str, machines: str, port: int, path: str = "/metrics", tls: Any = metrics) -> dict[str, Any]:
+    def job(name: str, machines: str, port: int, path: str = "/metrics", tls: object = metrics) -> dict[str, Any]:
         return {
             "job_name": name,
             "scheme": "https",

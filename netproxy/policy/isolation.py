@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.core.v1 import Namespace, Pod
+from steersman.meta.v1.selector_pb2 import LabelSelector
 from steersman.networking.v1 import NetworkPolicy
+from steersman.networking.v1.network_policy_pb2 import NetworkPolicyPeer, NetworkPolicyPort
 from steersman.rules import selectors
 from steersman.rules.conditions import FINISHED
 from steersman.rules.selectors import SelectorError
@@ -20,6 +22,9 @@ from steersman.rules.selectors import SelectorError
 from netproxy.rules.arguments import AddressArgument, Network, Protocol, address_of, network_of
 from netproxy.rules.family import Family
 from netproxy.rules.service_ports import is_port
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 INGRESS, EGRESS = "Ingress", "Egress"
 _PROTOCOLS = frozenset(Protocol)
@@ -66,7 +71,7 @@ class Isolation:
         return bool(self.ingress or self.egress)
 
 
-def _matcher(selector: Any) -> Callable[[Mapping[str, str]], bool]:
+def _matcher(selector: LabelSelector) -> Callable[[Mapping[str, str]], bool]:
     """Return whether labels match a selector message. An invalid one, from an old apiserver, matches nothing."""
     try:
         return selectors.of_message(selector).matches
@@ -88,7 +93,7 @@ class _PodGroup:
         self.addresses = frozenset(pods)
         self._as_destinations: dict[tuple[bytes, ...], list[Admission]] = {}
 
-    def as_destination(self, wanted: Sequence[Any]) -> list[Admission]:
+    def as_destination(self, wanted: Sequence[NetworkPolicyPort]) -> list[Admission]:
         """Return the admissions of an egress rule. Named ports are resolved on each peer, so pods may differ."""
         key = _content(wanted)
         if key not in self._as_destinations:
@@ -101,7 +106,7 @@ class _PodGroup:
         return self._as_destinations[key]
 
 
-def _content(messages: Iterable[Any]) -> tuple[bytes, ...]:
+def _content(messages: Iterable[Message]) -> tuple[bytes, ...]:
     """Return a key that equal messages share."""
     return tuple(each.SerializeToString(deterministic=True) for each in messages)
 
@@ -123,7 +128,7 @@ class _Pods:
                 for key, value in entry.labels.items():
                     self._by_label[namespace, key, value].append(entry)
 
-    def select(self, namespaces: Iterable[str], selector: Any) -> Iterator[_PodEntry]:
+    def select(self, namespaces: Iterable[str], selector: LabelSelector) -> Iterator[_PodEntry]:
         """Yield the pods of some namespaces that a selector message matches."""
         matches, required = _matcher(selector), list(selector.match_labels.items())
         for namespace in namespaces:
@@ -131,7 +136,7 @@ class _Pods:
             candidates = min(indexed, key=len, default=self._pods.get(namespace, []))
             yield from (entry for entry in candidates if matches(entry.labels))
 
-    def group(self, peers: Sequence[Any], namespace: str) -> _PodGroup:
+    def group(self, peers: Sequence[NetworkPolicyPeer], namespace: str) -> _PodGroup:
         """Return the pods that the peers of a policy in a namespace stand for."""
         is_relative = not all(peer.HasField("namespace_selector") for peer in peers)
         key = (namespace if is_relative else "", _content(peers))
@@ -140,7 +145,7 @@ class _Pods:
             self._groups[key] = _PodGroup({each.address: each.pod for each in found})
         return self._groups[key]
 
-    def _names(self, peer: Any, namespace: str) -> list[str]:
+    def _names(self, peer: NetworkPolicyPeer, namespace: str) -> list[str]:
         if not peer.HasField("namespace_selector"):
             return [namespace]
         matches = _matcher(peer.namespace_selector)
@@ -196,7 +201,7 @@ def _frozen(found: Mapping[AddressArgument, set[Admission]]) -> dict[AddressArgu
 Peers = _PodGroup | NetworkBlock | None
 
 
-def _peers(peers: Sequence[Any], namespace: str, known: _Pods, family: Family) -> Iterator[Peers]:
+def _peers(peers: Sequence[NetworkPolicyPeer], namespace: str, known: _Pods, family: Family) -> Iterator[Peers]:
     """Yield the pods and networks that a rule admits; None if it admits everybody."""
     if not peers:
         yield None
@@ -210,7 +215,7 @@ def _peers(peers: Sequence[Any], namespace: str, known: _Pods, family: Family) -
         yield found
 
 
-def _ports(wanted: Sequence[Any], pod: Pod | None) -> tuple[PortRange, ...] | None:
+def _ports(wanted: Sequence[NetworkPolicyPort], pod: Pod | None) -> tuple[PortRange, ...] | None:
     """Return the ports of a rule for a pod, by which their names are resolved; None if the pod has none of them."""
     found = []
     for port in wanted:
@@ -238,7 +243,7 @@ def _named_port(pod: Pod | None, name: str, protocol: Protocol) -> int:
     return 0
 
 
-def _egress(peers: Peers, wanted: Sequence[Any]) -> list[Admission]:
+def _egress(peers: Peers, wanted: Sequence[NetworkPolicyPort]) -> list[Admission]:
     """Return the admissions of an egress rule."""
     if isinstance(peers, _PodGroup) and any(port.port.type != 0 for port in wanted):
         return peers.as_destination(wanted)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import grpc
 from steersman.clock import to_timestamp
 from steersman.netproxy.v1 import GetRulesRequest, RulesStatus, WaitSyncedRequest
 
 from netproxy.proxier import Proxier, SyncStatus
+
+if TYPE_CHECKING:
+    from grpcwire.server.call_context import CallContext
 
 SERVICE = "steersman.netproxy.v1.Rules"
 
@@ -37,11 +40,11 @@ class RulesService:
             },
         )
 
-    async def get(self, request: GetRulesRequest, _context: Any) -> RulesStatus:
+    async def get(self, request: GetRulesRequest, _context: CallContext) -> RulesStatus:
         """Handle an RPC; see rules.proto."""
         return self._answer(with_text=not request.without_text)
 
-    async def wait_synced(self, request: WaitSyncedRequest, context: Any) -> RulesStatus:
+    async def wait_synced(self, request: WaitSyncedRequest, context: CallContext) -> RulesStatus:
         """Handle an RPC; see rules.proto."""
         try:
             services, slices = int(request.service_revision or 0), int(request.endpoint_slice_revision or 0)

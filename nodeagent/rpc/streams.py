@@ -9,7 +9,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 import structlog
@@ -45,6 +45,9 @@ from nodeagent.rpc.port_forward import relay
 from nodeagent.rpc.replay import replay_log
 from nodeagent.workers.pod_manager import PodManager
 from nodeagent.workers.pod_worker import PodWorker
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 log = structlog.get_logger(__name__)
 
@@ -114,7 +117,7 @@ class Streams:
     def _guarded(self, serve: Callable[[Any], AsyncIterator[Any]]) -> Any:
         """Map errors to gRPC statuses."""
 
-        async def guarded(request: Any, context: Context) -> AsyncIterator[Any]:
+        async def guarded(request: Message, context: Context) -> AsyncIterator[Any]:
             try:
                 async for response in serve(request):
                     yield response

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-from typing import Any
 
 from google.protobuf.message import Message
 from steersman.core.v1.node_pb2 import Node
@@ -50,7 +49,7 @@ _HASHED_DEFAULTS = {
 }
 
 
-def violations(obj: Any) -> list[FieldViolation]:
+def violations(obj: Pod) -> list[FieldViolation]:
     """Return why an object of a manifest cannot be a static pod. It must have its defaults."""
     found: list[FieldViolation] = []
     if not obj.metadata.name:

@@ -147,8 +147,10 @@ class CertificateController:
         for secret in self._requests:
             self._controller.enqueue(secret)
 
-    def _enqueue_secret(self, old: Any, new: Any) -> None:
-        metadata = (new if new is not None else old).metadata
+    def _enqueue_secret(self, old: Secret | None, new: Secret | None) -> None:
+        secret = new if new is not None else old
+        assert secret is not None
+        metadata = secret.metadata
         name = SecretName(metadata.namespace, metadata.name)
         if name in self._requests:
             self._controller.enqueue(name)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import structlog
+from google.protobuf.message import Message
 from steersman import errors, kinds
 from steersman._yaml.text import load_file
 from steersman.apiextensions.v1 import CustomResourceDefinition
@@ -163,7 +164,7 @@ class GatewayFollower:
         now = codec.show_time(to_timestamp(self._clock.now(), whole_seconds=True))
         return merged(old.get("conditions", []), new, now, data["metadata"].get("generation", 0))
 
-    async def _write(self, kind: Any, obj: Any, data: Any) -> bool:
+    async def _write(self, kind: kinds.Kind, obj: Any, data: Any) -> bool:
         """Write a status if it differs; return whether it is done."""
         try:
             # Older and newer definitions may lack fields.
@@ -178,9 +179,12 @@ class GatewayFollower:
             return False
         return True
 
-    def _redefine(self, group: asyncio.TaskGroup, old: Any, new: Any) -> None:
+    def _redefine(
+        self, group: asyncio.TaskGroup, old: CustomResourceDefinition | None, new: CustomResourceDefinition | None
+    ) -> None:
         """Follow a kind when it is defined, and again when its fields change."""
         definition = new if new is not None else old
+        assert definition is not None
         plural = definition.spec.names.plural
         if definition.spec.group != GROUP or plural not in PLURALS:
             return
@@ -214,7 +218,7 @@ class GatewayFollower:
             if last is not None:
                 last.cancel()
 
-    async def _create(self, kind: Any, data: Any) -> None:
+    async def _create(self, kind: kinds.Kind | type[Message], data: Any) -> None:
         """Create an object of a kind or message class, unless it exists."""
         client = self._api.resource(kind)
         made = codec.decode(client.kind.message, data)

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from steersman import auth_reviews, errors
 from steersman.authentication.v1 import TokenReview
 from steersman.client import Api
 from steersman.server.tls import identity_of
+
+if TYPE_CHECKING:
+    pass
 
 TOKEN_CHARACTERS_MAX = 16 * 1024
 

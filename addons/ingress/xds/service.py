@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 import grpc
 from envoy.discovery_pb2 import DESCRIPTOR, DiscoveryRequest, DiscoveryResponse
@@ -15,6 +15,9 @@ from steersman.clock import Clock
 from addons.ingress.xds.cache import ResourceCache
 from addons.ingress.xds.callers import Authenticate
 from addons.ingress.xds.subscriptions import Subscriptions, TooManyNames
+
+if TYPE_CHECKING:
+    from grpcwire.server.call_context import CallContext
 
 [NAME] = (each.full_name for each in DESCRIPTOR.services_by_name.values())
 REQUEST_BYTES_MAX = 64 * 1024
@@ -57,11 +60,11 @@ class DiscoveryService:
         )
         return grpc.method_handlers_generic_handler(NAME, {"StreamAggregatedResources": stream})
 
-    async def _identify(self, context: Any) -> str:
+    async def _identify(self, context: CallContext) -> str:
         context.caller = await self._authenticate(context)
         return str(context.caller)
 
-    async def _serve(self, requests: AsyncIterator[DiscoveryRequest], context: Any) -> None:
+    async def _serve(self, requests: AsyncIterator[DiscoveryRequest], context: CallContext) -> None:
         # The transport does so before only for connections without a certificate.
         caller = context.caller or await self._identify(context)
         key = caller, str(context.peer()).rpartition(":")[0]

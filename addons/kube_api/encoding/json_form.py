@@ -18,6 +18,7 @@ from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.messages import codec
+from steersman.meta.v1.values_pb2 import RawExtension
 
 from addons.kube_api.encoding.go_structs import TIMESTAMP, structs_of
 
@@ -45,7 +46,7 @@ def _micro_time(stamp: Timestamp) -> str:
     return f"{_seconds(stamp.seconds)}.{stamp.nanos // 1000 % 1_000_000:06d}Z"
 
 
-def _embedded_json(value: Any) -> object:
+def _embedded_json(value: RawExtension) -> object:
     # Parsed, not copied: gRPC clients choose these bytes, which must not be able to end the object around them.
     try:
         return orjson.loads(value.raw or b"{}")
