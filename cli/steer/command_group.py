@@ -31,7 +31,7 @@ Examples:
 FURTHER = "Global flags: steer --help"
 
 
-def _keep(ctx: click.Context, param: click.Parameter, value: Any) -> Any:
+def _keep(ctx: click.Context, param: click.Parameter, value: object) -> object:
     """Record a global flag given after the command name as if it had been given before it."""
     if value not in (None, ()):
         root = ctx.find_root()

@@ -14,6 +14,7 @@ from click.shell_completion import CompletionItem
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.kinds import Kind
 
 T = TypeVar("T")
 # Give up quickly: a person who pressed tab is waiting.
@@ -80,7 +81,7 @@ def _beginning(words: Iterable[str], incomplete: str) -> list[str]:
     return sorted({word for word in words if word.startswith(incomplete)})
 
 
-def _names(ctx: click.Context, kind: Any) -> list[str]:
+def _names(ctx: click.Context, kind: Kind) -> list[str]:
     async def work(api: Api) -> list[str]:
         everywhere = bool(ctx.params.get("all_namespaces"))
         where = api.namespace if kind.namespaced and not everywhere else ""

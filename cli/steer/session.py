@@ -19,6 +19,7 @@ from steer.errors import UNREACHABLE, USAGE, CommandError, describe_api_error, r
 from steer.flags.kubectl_flags import shared_option, shared_value
 
 if TYPE_CHECKING:
+    from google.protobuf.message import Message
     from steersman import errors
     from steersman.client import Api
     from steersman.config import Context
@@ -215,7 +216,7 @@ def _log_streams(channel: Any) -> None:
         setattr(channel, name, logged(getattr(channel, name)))
 
 
-def _as_json(request: Any) -> str:
+def _as_json(request: Message) -> str:
     """Return a request as `grpcurl -d` takes it."""
     import json
 

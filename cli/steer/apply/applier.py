@@ -20,6 +20,7 @@ from steer.selection.resources import Target
 if TYPE_CHECKING:
     from steersman.manifests.files import ManifestReading
 
+
 # kubectl's copy of the manifest in its exports. It would be outdated after the next apply.
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 

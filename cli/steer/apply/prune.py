@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 
 from steer.errors import USAGE, CommandError
+
+if TYPE_CHECKING:
+    from steer.objects import Object
 
 # Kinds to prune without an allowlist, as in kubectl.
 DEFAULT = (
@@ -53,7 +56,7 @@ def _kind(word: str) -> kinds.Kind:
     return kinds.by_api(version if group in ("core", "") else f"{group}/{version}", kind)
 
 
-def find_prunable(found: Iterable[Any], kept: Collection[str], manager: str) -> list[Any]:
+def find_prunable(found: Iterable[Object], kept: Collection[str], manager: str) -> list[Any]:
     """Return the objects to delete.
 
     Args:
@@ -70,7 +73,7 @@ def find_prunable(found: Iterable[Any], kept: Collection[str], manager: str) -> 
     ]
 
 
-def applied_entry(obj: Any, manager: str, subresource: str = "") -> ManagedFieldsEntry | None:
+def applied_entry(obj: Object, manager: str, subresource: str = "") -> ManagedFieldsEntry | None:
     """Return the record of a manager's last apply to an object; None if there is none."""
     wanted = (manager, "Apply", subresource)
     return next((e for e in obj.metadata.managed_fields if (e.manager, e.operation, e.subresource) == wanted), None)

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steer.generators import Data
+
+if TYPE_CHECKING:
+    pass
 
 KINDS = ("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding")
 # With the value "false", this annotation protects an object from reconciliation.
@@ -72,7 +75,7 @@ def _grants(rule: Data, single: Data) -> bool:
     return all(_allows(key, rule.get(key, []), value) for key, [value] in single.items())
 
 
-def _allows(key: str, granted: Sequence[Any], value: str) -> bool:
+def _allows(key: str, granted: Sequence[str], value: str) -> bool:
     if key == "resourceNames":
         return not granted or value in granted
     if key == "nonResourceURLs" and any(each.endswith("*") and value.startswith(each[:-1]) for each in granted):

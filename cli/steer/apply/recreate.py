@@ -49,7 +49,7 @@ async def recreate(
         if error.reason == "TOO_BUSY":
             raise
     try:
-        old: Any = await client.get(target.name, namespace=target.namespace)
+        old = await client.get(target.name, namespace=target.namespace)
         deleted = await client.delete(
             target.name,
             namespace=target.namespace,

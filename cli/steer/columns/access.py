@@ -2,27 +2,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp
 
 from steer.columns.cells import AGE, NAME, Column, duration
 
+if TYPE_CHECKING:
+    from steersman.certificates.v1 import CertificateSigningRequest
+    from steersman.core.v1 import ResourceQuota
+    from steersman.rbac.v1 import ClusterRoleBinding, RoleBinding
 
-def _created(obj: Any, _now: datetime) -> str:
+    from steer.objects import Object
+
+
+def _created(obj: Object, _now: datetime) -> str:
     return f"{from_timestamp(obj.metadata.creation_timestamp):%Y-%m-%dT%H:%M:%SZ}"
 
 
-def _subjects(kind: str) -> Any:
-    def cell(binding: Any, _now: datetime) -> str:
+def _subjects(kind: str) -> Callable[[RoleBinding | ClusterRoleBinding, datetime], str]:
+    def cell(binding: RoleBinding | ClusterRoleBinding, _now: datetime) -> str:
         names = [f"{each.namespace}/{each.name}".lstrip("/") for each in binding.subjects if each.kind == kind]
         return ", ".join(names)
 
     return cell
 
 
-def _amounts(quota: Any, *, limits: bool) -> str:
+def _amounts(quota: ResourceQuota, *, limits: bool) -> str:
     hard, used = quota.status.hard or quota.spec.hard, quota.status.used
     return ", ".join(
         f"{name}: {used[name].value if name in used else '?'}/{hard[name].value}"
@@ -31,14 +39,14 @@ def _amounts(quota: Any, *, limits: bool) -> str:
     )
 
 
-def request_state(request: Any, _now: datetime) -> str:
+def request_state(request: CertificateSigningRequest, _now: datetime) -> str:
     """Return the conditions of a CertificateSigningRequest as kubectl shows them."""
     types = [each.type for each in request.status.conditions]
-    found = [word for word in ("Approved", "Denied", "Failed") if word in types] or ["Pending"]
+    found: list[str] = [word for word in ("Approved", "Denied", "Failed") if word in types] or ["Pending"]
     return ",".join([*found, *(["Issued"] if request.status.certificate else [])])
 
 
-def _requested_duration(request: Any, _now: datetime) -> str:
+def _requested_duration(request: CertificateSigningRequest, _now: datetime) -> str:
     if not request.spec.HasField("expiration_seconds"):
         return "<none>"
     return duration(int(request.spec.expiration_seconds))

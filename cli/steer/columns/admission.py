@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steer.columns.cells import AGE, NAME, Column, label_selector
 
+if TYPE_CHECKING:
+    from steersman.admissionregistration.v1 import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 
-def _param_kind(policy: Any, _now: datetime) -> str:
+
+def _param_kind(policy: ValidatingAdmissionPolicy, _now: datetime) -> str:
     kind = policy.spec.param_kind
     return f"{kind.api_version}/{kind.kind}" if kind.kind else "<unset>"
 
 
-def _param_ref(binding: Any, _now: datetime) -> str:
+def _param_ref(binding: ValidatingAdmissionPolicyBinding, _now: datetime) -> str:
     reference = binding.spec.param_ref
     if reference.name:
         return f"{reference.namespace or '*'}/{reference.name}"

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from steersman.clock import from_timestamp
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodSpec
+    from steersman.messages.types import Time
+    from steersman.meta.v1 import LabelSelector
 
 
 class Column(NamedTuple):
@@ -17,7 +22,7 @@ class Column(NamedTuple):
     wide: bool = False
 
 
-def age(moment: Any, now: datetime) -> str:
+def age(moment: Time, now: datetime) -> str:
     """Format the age of a timestamp in one or two units: "45s", "3m12s", "5h", "12d"."""
     if not moment.seconds:
         return "<unknown>"
@@ -42,12 +47,12 @@ def duration(seconds: int) -> str:
     return f"{days}d" if days < 730 else f"{days // 365}y"
 
 
-def pairs(labels: Any) -> str:
+def pairs(labels: Mapping[str, str]) -> str:
     """Format labels as `a=b,c=d`."""
     return ",".join(f"{key}={value}" for key, value in sorted(labels.items())) or "<none>"
 
 
-def label_selector(message: Any) -> str:
+def label_selector(message: LabelSelector) -> str:
     """Format a `LabelSelector` as `a=b,c in (d,e)`."""
     from steersman.rules import selectors
 
@@ -56,12 +61,12 @@ def label_selector(message: Any) -> str:
     return ",".join(filter(None, parts)) or "<none>"
 
 
-def containers(spec: Any) -> str:
+def containers(spec: PodSpec) -> str:
     """Return the container names of a pod spec."""
     return ",".join(container.name for container in spec.containers)
 
 
-def images(spec: Any) -> str:
+def images(spec: PodSpec) -> str:
     """Return the container images of a pod spec."""
     return ",".join(container.image for container in spec.containers)
 

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.custom_resources.kind import CustomKind
 from steersman.messages import codec
 
 from steer.columns.cells import AGE, NAME, Column, duration
 from steer.output import jsonpath
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.apiextensions.v1 import CustomResourceColumnDefinition
 
 NONE = "<none>"
 
@@ -21,13 +25,13 @@ def columns(kind: CustomKind) -> list[Column]:
     return [NAME, *map(_column, described)] if described else [NAME, AGE]
 
 
-def _column(described: Any) -> Column:
+def _column(described: CustomResourceColumnDefinition) -> Column:
     try:
         path = jsonpath.relaxed(described.json_path)
     except jsonpath.JsonPathError:
         return Column(described.name.upper(), lambda _obj, _now: "<invalid path>", wide=described.priority > 0)
 
-    def cell(obj: Any, now: datetime) -> str:
+    def cell(obj: Message, now: datetime) -> str:
         return ",".join(_texts(path, codec.encode(obj), described.type, now)) or NONE
 
     return Column(described.name.upper(), cell, wide=described.priority > 0)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.custom_resources.kind import CustomKind
@@ -17,8 +17,13 @@ from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, im
 from steer.columns.storage_networking import RESOURCES
 from steer.columns.workloads import WORKLOADS
 
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.core.v1 import Event, Node, Pod, Service
+    from steersman.discovery.v1 import EndpointSlice
 
-def pod_status(pod: Any) -> str:
+
+def pod_status(pod: Pod) -> str:
     """Return the status of a pod in one word, as kubectl shows it."""
     if pod.metadata.HasField("deletion_timestamp"):
         return "Terminating"
@@ -45,20 +50,20 @@ def pod_status(pod: Any) -> str:
     return word
 
 
-def _ready(pod: Any, _now: datetime) -> str:
+def _ready(pod: Pod, _now: datetime) -> str:
     # Sidecars, which are restartable init containers, count as containers.
     sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
     statuses = [*pod.status.container_statuses, *(s for s in pod.status.init_container_statuses if s.name in sidecars)]
     return f"{sum(status.ready for status in statuses)}/{len(pod.spec.containers) + len(sidecars)}"
 
 
-def _readiness_gates(pod: Any, _now: datetime) -> str:
+def _readiness_gates(pod: Pod, _now: datetime) -> str:
     true = {each.type for each in pod.status.conditions if each.status == "True"}
     gates = pod.spec.readiness_gates
     return f"{sum(gate.condition_type in true for gate in gates)}/{len(gates)}" if gates else "<none>"
 
 
-def _restarts(pod: Any, now: datetime) -> str:
+def _restarts(pod: Pod, now: datetime) -> str:
     count = sum(s.restart_count for s in pod.status.container_statuses)
     ended = [
         s.last_state.terminated.finished_at
@@ -70,46 +75,46 @@ def _restarts(pod: Any, now: datetime) -> str:
     return f"{count} ({age(max(ended, key=lambda t: t.seconds), now)} ago)"
 
 
-def _node_status(node: Any, _now: datetime) -> str:
+def _node_status(node: Node, _now: datetime) -> str:
     word = "Ready" if is_ready(node) else "NotReady"
     return f"{word},SchedulingDisabled" if node.spec.unschedulable else word
 
 
-def _roles(node: Any, _now: datetime) -> str:
+def _roles(node: Node, _now: datetime) -> str:
     prefix = "node-role.kubernetes.io/"
     return ",".join(sorted(key[len(prefix) :] for key in node.metadata.labels if key.startswith(prefix))) or "<none>"
 
 
-def _address(node: Any, _now: datetime) -> str:
+def _address(node: Node, _now: datetime) -> str:
     return next((a.address for a in node.status.addresses if a.type == "InternalIP"), "<none>")
 
 
-def _service_ports(service: Any, _now: datetime) -> str:
+def _service_ports(service: Service, _now: datetime) -> str:
     shown = (
         f"{p.port}:{p.node_port}/{p.protocol}" if p.node_port else f"{p.port}/{p.protocol}" for p in service.spec.ports
     )
     return ",".join(shown) or "<none>"
 
 
-def _external(service: Any, _now: datetime) -> str:
+def _external(service: Service, _now: datetime) -> str:
     if service.spec.type == "ExternalName":
         return str(service.spec.external_name)
     given = [i.ip or i.hostname for i in service.status.load_balancer.ingress] + list(service.spec.external_ips)
     return ",".join(given) or ("<pending>" if service.spec.type == "LoadBalancer" else "<none>")
 
 
-def _endpoints(one: Any, _now: datetime) -> str:
+def _endpoints(one: EndpointSlice, _now: datetime) -> str:
     addresses = [address for endpoint in one.endpoints for address in endpoint.addresses]
     shown = ",".join(addresses[:3])
     return f"{shown} + {len(addresses) - 3} more" if len(addresses) > 3 else shown or "<none>"
 
 
-def _object(event: Any, _now: datetime) -> str:
+def _object(event: Event, _now: datetime) -> str:
     about = event.involved_object
     return f"{about.kind.lower()}/{about.name}"
 
 
-def _last_seen(event: Any, now: datetime) -> str:
+def _last_seen(event: Event, now: datetime) -> str:
     moment = event.last_timestamp if event.last_timestamp.seconds else event.metadata.creation_timestamp
     return age(moment, now)
 
@@ -193,7 +198,7 @@ _ANY = [NAME, AGE]
 _NAMESPACE = Column("NAMESPACE", lambda obj, _: str(obj.metadata.namespace))
 
 
-def _last_seconds(event: Any) -> int:
+def _last_seconds(event: Event) -> int:
     last = getattr(event, "last_timestamp", None) or event.series.last_observed_time
     return int(last.seconds or event.metadata.creation_timestamp.seconds)
 
@@ -208,7 +213,7 @@ def columns(kind: kinds.Kind, *, wide: bool, with_namespace: bool) -> list[Colum
     return [_NAMESPACE, *chosen] if with_namespace and kind.namespaced else chosen
 
 
-def cells(obj: Any, chosen: Sequence[Column], now: datetime) -> list[str]:
+def cells(obj: Message, chosen: Sequence[Column], now: datetime) -> list[str]:
     """Return the row of an object."""
     return [column.cell(obj, now) for column in chosen]
 

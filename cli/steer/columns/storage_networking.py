@@ -2,43 +2,52 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steer.columns.cells import AGE, NAME, Column, age, label_selector, pairs
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Endpoints, PersistentVolume
+    from steersman.events.v1 import Event
+    from steersman.messages.types import Quantity
+    from steersman.networking.v1 import Ingress
+
+    from steer.objects import Object
 
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
 _DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 _DEFAULT_INGRESS = "ingressclass.kubernetes.io/is-default-class"
 
 
-def _modes(modes: Any) -> str:
+def _modes(modes: Iterable[str]) -> str:
     return ",".join(_MODES.get(mode, mode) for mode in modes)
 
 
-def _marked(obj: Any, annotation: str) -> str:
+def _marked(obj: Object, annotation: str) -> str:
     default = obj.metadata.annotations.get(annotation) == "true" if annotation in obj.metadata.annotations else False
     return f"{obj.metadata.name} (default)" if default else str(obj.metadata.name)
 
 
-def _amount(resources: Any) -> str:
+def _amount(resources: Mapping[str, Quantity]) -> str:
     return str(resources["storage"].value) if "storage" in resources else ""
 
 
-def _claim(volume: Any, _now: datetime) -> str:
+def _claim(volume: PersistentVolume, _now: datetime) -> str:
     reference = volume.spec.claim_ref
     return f"{reference.namespace}/{reference.name}" if reference.name else ""
 
 
-def _hosts(ingress: Any, _now: datetime) -> str:
+def _hosts(ingress: Ingress, _now: datetime) -> str:
     return ",".join(rule.host for rule in ingress.spec.rules if rule.host) or "*"
 
 
-def _addresses(ingress: Any, _now: datetime) -> str:
+def _addresses(ingress: Ingress, _now: datetime) -> str:
     return ",".join(point.ip or point.hostname for point in ingress.status.load_balancer.ingress)
 
 
-def _endpoints(endpoints: Any, _now: datetime) -> str:
+def _endpoints(endpoints: Endpoints, _now: datetime) -> str:
     shown = [
         f"{address.ip}:{port.port}"
         for subset in endpoints.subsets
@@ -48,7 +57,7 @@ def _endpoints(endpoints: Any, _now: datetime) -> str:
     return ",".join(shown[:3]) + (f" + {len(shown) - 3} more" if len(shown) > 3 else "") or "<none>"
 
 
-def _last_seen(event: Any, now: datetime) -> str:
+def _last_seen(event: Event, now: datetime) -> str:
     last = event.series.last_observed_time
     return age(last if last.seconds else event.event_time, now)
 

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from decimal import ROUND_CEILING, Decimal
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from steersman import quantity
+
+if TYPE_CHECKING:
+    from steersman.messages.types import Quantity
+    from steersman.metrics.v1 import PodMetrics
 
 CPU, MEMORY = "cpu", "memory"
 
@@ -23,12 +27,12 @@ class Usage(NamedTuple):
         return Usage(self.cpu + other.cpu, self.memory + other.memory)
 
 
-def use_of(usage: Mapping[str, Any]) -> Usage:
+def use_of(usage: Mapping[str, Quantity]) -> Usage:
     """Convert quantities by resource name."""
     return Usage(*(quantity.parse(usage[name].value) if name in usage else Decimal(0) for name in (CPU, MEMORY)))
 
 
-def of_pod(metrics: Any) -> Usage:
+def of_pod(metrics: PodMetrics) -> Usage:
     """Return the total of a pod's containers."""
     total = Usage()
     for container in metrics.containers:

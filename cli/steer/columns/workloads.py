@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.clock import from_timestamp
 from steersman.rules.conditions import job_end
@@ -11,11 +11,19 @@ from steersman.rules.workloads.autoscaling import part_of
 
 from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, duration, images, label_selector, pairs
 
+if TYPE_CHECKING:
+    from steersman.apps.v1 import ControllerRevision
+    from steersman.autoscaling.v2 import HorizontalPodAutoscaler, MetricTarget, MetricValueStatus
+    from steersman.batch.v1 import Job
+    from steersman.messages.types import Time
+    from steersman.meta.v1 import IntOrString
+    from steersman.policy.v1 import PodDisruptionBudgetSpec
+
 _CONTAINERS = Column("CONTAINERS", lambda obj, _: containers(obj.spec.template.spec), wide=True)
 _IMAGES = Column("IMAGES", lambda obj, _: images(obj.spec.template.spec), wide=True)
 
 
-def _controller(revision: Any, _now: datetime) -> str:
+def _controller(revision: ControllerRevision, _now: datetime) -> str:
     for owner in revision.metadata.owner_references:
         if owner.controller:
             group = owner.api_version.rpartition("/")[0]
@@ -23,7 +31,7 @@ def _controller(revision: Any, _now: datetime) -> str:
     return "<none>"
 
 
-def job_status(job: Any, _now: datetime) -> str:
+def job_status(job: Job, _now: datetime) -> str:
     """Return the status of a Job in one word."""
     if job.metadata.HasField("deletion_timestamp"):
         return "Terminating"
@@ -31,14 +39,14 @@ def job_status(job: Any, _now: datetime) -> str:
     return next((word for word in ("Complete", "Failed", "Suspended") if word in true), "Running")
 
 
-def _completions(job: Any, _now: datetime) -> str:
+def _completions(job: Job, _now: datetime) -> str:
     if job.spec.HasField("completions"):
         return f"{job.status.succeeded}/{job.spec.completions}"
     several = f" of {job.spec.parallelism}" if job.spec.parallelism > 1 else ""
     return f"{job.status.succeeded}/1{several}"
 
 
-def _took(job: Any, now: datetime) -> str:
+def _took(job: Job, now: datetime) -> str:
     if not job.status.HasField("start_time"):
         return ""
     # Failed jobs have no completion time.
@@ -48,27 +56,27 @@ def _took(job: Any, now: datetime) -> str:
     return duration(max(0, int((end - from_timestamp(job.status.start_time)).total_seconds())))
 
 
-def _since(moment: Any, now: datetime) -> str:
+def _since(moment: Time, now: datetime) -> str:
     return age(moment, now) if moment.seconds else "<none>"
 
 
-def amount(value: Any) -> str:
+def amount(value: IntOrString) -> str:
     """Format an IntOrString."""
     return str(value.str_val if value.type == 1 else value.int_val)
 
 
-def _bound(spec: Any, name: str) -> str:
+def _bound(spec: PodDisruptionBudgetSpec, name: str) -> str:
     return amount(getattr(spec, name)) if spec.HasField(name) else "N/A"
 
 
-def figure(target: Any) -> str:
+def figure(target: MetricTarget | MetricValueStatus) -> str:
     """Format the value of a metric or its target: "40%", "250m"."""
     if target.HasField("average_utilization"):
         return f"{target.average_utilization}%"
     return str(target.average_value.value or target.value.value or "<unknown>")
 
 
-def _targets(autoscaler: Any, _now: datetime) -> str:
+def _targets(autoscaler: HorizontalPodAutoscaler, _now: datetime) -> str:
     """Format current and target values of each metric: "cpu: 40%/80%"."""
     shown = []
     measured = list(autoscaler.status.current_metrics)

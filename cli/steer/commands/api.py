@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from steersman.client import Api
@@ -14,6 +14,11 @@ from steer import session
 from steer.errors import USAGE, CommandError
 from steer.flags.params import Command, Group
 from steer.output import printers
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steer.rpc.methods import Method
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -198,7 +203,7 @@ def call(
     session.run(ctx, namespace, work)
 
 
-async def _responses(api: Api, method: Any, request: Any) -> AsyncIterator[Any]:
+async def _responses(api: Api, method: Method, request: Message) -> AsyncIterator[Message]:
     import grpc
     from steersman import errors
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -17,6 +17,9 @@ from steer.flags.params import DURATION, Command, dry_run_option, everything_opt
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import Target, read_manifests
 from steer.wait.wait_deleted import require_deleted
+
+if TYPE_CHECKING:
+    from steersman.kinds import Kind
 
 EPILOG = """\b
 Examples:
@@ -171,7 +174,7 @@ def command(
     raise SystemExit(session.run(ctx, namespace, work))
 
 
-async def _list(api: Api, kinds: list[Any], namespaces: list[str], selector: str) -> list[Any]:
+async def _list(api: Api, kinds: list[Kind], namespaces: list[str], selector: str) -> list[Any]:
     found: list[Any] = []
     for kind in kinds:
         for namespace in namespaces if kind.namespaced else [""]:

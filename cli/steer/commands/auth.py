@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -140,7 +141,7 @@ async def _list(api: Api, head: bool) -> None:
         print_error(status.evaluation_error)
 
 
-def _bracketed(values: Any) -> str:
+def _bracketed(values: Iterable[str]) -> str:
     return f"[{' '.join(values)}]"
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 from steersman.client import Api
@@ -14,6 +14,9 @@ from steer.flags.params import Command, dry_run_option, manager_option, result_o
 from steer.generators import message, policies
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+
+if TYPE_CHECKING:
+    from steersman.autoscaling.v2 import HorizontalPodAutoscaler
 
 EPILOG = """\b
 Examples:
@@ -89,7 +92,7 @@ def command(
         results.close()
         return failures.code
 
-    async def autoscaler(api: Api, target: Target) -> Any:
+    async def autoscaler(api: Api, target: Target) -> HorizontalPodAutoscaler:
         from steersman import errors
         from steersman.messages import codec
 
@@ -98,7 +101,9 @@ def command(
         except errors.Unsupported:
             raise CommandError(f"{target.kind.plural} cannot be scaled") from None
         data = codec.encode_object(await target.fetch(api))
-        made = message(policies.autoscaler(name or target.name, data, least=least, most=most, cpu=share, memory=memory))
+        made: HorizontalPodAutoscaler = message(
+            policies.autoscaler(name or target.name, data, least=least, most=most, cpu=share, memory=memory)
+        )
         made.metadata.namespace = target.namespace
         return made
 

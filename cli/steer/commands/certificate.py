@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -13,6 +13,9 @@ from steer.errors import USAGE, CommandError
 from steer.flags.params import Group, result_option
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, resolve
+
+if TYPE_CHECKING:
+    from steersman.certificates.v1 import CertificateSigningRequest
 
 EPILOG = """\b
 Examples:
@@ -68,7 +71,7 @@ def _decide(
             with failures.collect():
                 if target.kind.kind != "CertificateSigningRequest":
                     raise CommandError(f"{target} is not a CertificateSigningRequest", USAGE)
-                request: Any = await target.fetch(api)
+                request: CertificateSigningRequest = await target.fetch(api)
                 if any(condition.type == decision for condition in request.status.conditions):
                     results.show(request, f"already {done}")
                     continue

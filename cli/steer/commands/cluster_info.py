@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 from steersman.rules.conditions import is_ready
@@ -16,6 +16,7 @@ from steer.output import color, printers
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import Node
 
 EPILOG = """\b
 Examples:
@@ -60,7 +61,7 @@ async def _info(api: Api, server: str) -> None:
     services = []
     try:
         services = await api.services.list(namespace="kube-system")
-        nodes: list[Any] | None = await api.nodes.list()
+        nodes: list[Node] | None = await api.nodes.list()
     except errors.Forbidden:
         nodes = None
     printers.write(f"Steersman control plane is running at {_strong(server)}")

@@ -147,7 +147,7 @@ def deployment(name: str, images: tuple[str, ...], replicas: int, port: int | No
 @create_options
 @WORDS
 @click.pass_context
-def job(ctx: click.Context, /, name: str, image: str, source: str, words: tuple[str, ...], **_: Any) -> None:
+def job(ctx: click.Context, /, name: str, image: str, source: str, words: tuple[str, ...], **_: object) -> None:
     """Create a Job from an image or a CronJob."""
     if bool(image) == bool(source):
         raise CommandError("specify either --image IMAGE or --from cronjob/NAME", USAGE)

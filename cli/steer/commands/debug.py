@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from dataclasses import replace as replace_of
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 from steersman.client import Api
@@ -21,6 +21,9 @@ from steer.output import printers
 from steer.output.results import print_note
 from steer.selection.resources import Target
 from steer.terminal.attach import attach_terminal, wait_started
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node, Pod
 
 EPILOG = """\b
 Examples:
@@ -204,7 +207,7 @@ class _Debugger:
     manager: str
     note: Callable[[str], None]
 
-    async def add_container(self, pod: Any, target: str, *, has_name: bool) -> tuple[Any, str]:
+    async def add_container(self, pod: Pod, target: str, *, has_name: bool) -> tuple[Pod, str]:
         """Add an ephemeral container to a pod; return the pod and the container's name."""
         from steersman import errors
 
@@ -224,7 +227,7 @@ class _Debugger:
             return pod, tools.name
         raise CommandError(f"pod/{pod.metadata.name} kept changing; no container was added, try again")
 
-    async def start_on_node(self, node: Any) -> Any:
+    async def start_on_node(self, node: Node) -> Pod:
         """Create a pod on a node with access to the node's file system."""
         name = f"node-debugger-{node.metadata.name[:200]}-{_suffix()}"
         pod = message(debug_pod.node_pod(name, node.metadata.name, self.tools))
@@ -233,7 +236,7 @@ class _Debugger:
         self.note(f"Created {printers.full_name(made)} on {where}.")
         return made
 
-    async def copy(self, pod: Any, options: CopyOptions, container: str) -> tuple[Any, str]:
+    async def copy(self, pod: Pod, options: CopyOptions, container: str) -> tuple[Pod, str]:
         """Create a copy of a pod; return it and the name of the container to attach to."""
         from steersman.messages import codec
 
@@ -245,11 +248,11 @@ class _Debugger:
         return made, change or (tools.name if tools is not None else made.spec.containers[0].name)
 
 
-def _names(pod: Any) -> set[str]:
+def _names(pod: Pod) -> set[str]:
     """Return the names of all containers of a pod."""
     spec = pod.spec
-    extra = (each.ephemeral_container_common for each in spec.ephemeral_containers)
-    return {each.name for each in (*spec.init_containers, *spec.containers, *extra)}
+    extra = {each.ephemeral_container_common.name for each in spec.ephemeral_containers}
+    return {each.name for each in (*spec.init_containers, *spec.containers)} | extra
 
 
 def _suffix() -> str:

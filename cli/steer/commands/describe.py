@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
@@ -16,8 +17,10 @@ from steer.output import printers
 if TYPE_CHECKING:
     from steersman import kinds
     from steersman.client import Api
+    from steersman.resource import ResourceClient
 
     from steer.describe.describe import RelatedObjects
+    from steer.objects import Object
 
 EPILOG = """\b
 Examples:
@@ -103,7 +106,7 @@ def _wanted(
     ]
 
 
-async def _named(client: Any, item: session.ResourceName, where: str) -> list[Any]:
+async def _named(client: ResourceClient[Any], item: session.ResourceName, where: str) -> list[Any]:
     """Return the object with this name, or else all objects whose names start with it."""
     from steersman import errors
 
@@ -130,13 +133,13 @@ async def _related(api: Api, kind: kinds.Kind, obj: Any, show_events: bool) -> R
 
     where, name = obj.metadata.namespace, obj.metadata.name
 
-    async def seen(reading: Any) -> list[Any]:
+    async def seen(reading: Awaitable[list[Any]]) -> list[Any]:
         try:
             return list(await reading)
         except errors.Forbidden:
             return []
 
-    def of(owner: Any, others: list[Any]) -> list[Any]:
+    def of(owner: Object, others: list[Any]) -> list[Any]:
         return [o for o in others if any(r.uid == owner.metadata.uid for r in o.metadata.owner_references)]
 
     found: dict[str, Any] = {"show_events": show_events}

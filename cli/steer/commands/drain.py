@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Awaitable, Mapping
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman._base.retry import Backoff
@@ -19,6 +19,9 @@ from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results, print_note
 from steer.selection.resources import Target
 from steer.wait.wait_deleted import wait_deleted
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod
 
 EPILOG = """\b
 Examples:
@@ -134,7 +137,7 @@ def _names(pods: list[str]) -> str:
     return ", ".join(pods)
 
 
-def _is_stuck(pod: Any, limit_s: int) -> bool:
+def _is_stuck(pod: Pod, limit_s: int) -> bool:
     import time
 
     if not limit_s or not pod.metadata.HasField("deletion_timestamp"):
@@ -152,7 +155,7 @@ class PodEvictor:
         self._evict = evict
         self._progress = ProgressLine()
 
-    async def run(self, pods: list[Any], timeout_s: float | None) -> list[Any]:
+    async def run(self, pods: list[Pod], timeout_s: float | None) -> list[Pod]:
         """Evict the pods and wait until they are deleted.
 
         Returns:
@@ -169,7 +172,7 @@ class PodEvictor:
             return []
         left = {pod.metadata.uid: pod for pod in pods}
 
-        async def one(pod: Any) -> None:
+        async def one(pod: Pod) -> None:
             await self._start(pod)
             if self._dry_run == "server":
                 results.show(pod, verb)
@@ -189,7 +192,7 @@ class PodEvictor:
             self._progress.clear()
         return []
 
-    async def _start(self, pod: Any) -> None:
+    async def _start(self, pod: Pod) -> None:
         """Evict or delete a pod; retry while a disruption budget refuses. A missing pod is not an error."""
         from steersman import errors
 
@@ -226,7 +229,7 @@ class PodEvictor:
                     said = True
                 await asyncio.sleep(backoff.next_s())
 
-    async def _still_exists(self, pod: Any) -> bool:
+    async def _still_exists(self, pod: Pod) -> bool:
         from steersman import errors
 
         try:
@@ -235,12 +238,12 @@ class PodEvictor:
             return False
         return bool(current.metadata.uid == pod.metadata.uid)
 
-    def _show_remaining(self, left: Mapping[str, Any]) -> None:
+    def _show_remaining(self, left: Mapping[str, Pod]) -> None:
         if left:
             self._progress.show(f"waiting for {len(left)} pods: {', '.join(map(name_of, left.values()))}")
 
 
-async def _together(works: list[Any]) -> None:
+async def _together(works: list[Awaitable[None]]) -> None:
     """Run all coroutines concurrently; cancel the others when one fails."""
     tasks = [asyncio.ensure_future(work) for work in works]
     try:

@@ -17,6 +17,8 @@ from steer.selection.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import Event
+    from steersman.kinds import Kind
 
 EPILOG = """\b
 Examples:
@@ -102,15 +104,15 @@ def _selector(about: str | None) -> str:
 
 async def _follow(
     api: Api,
-    kind: Any,
+    kind: Kind,
     style: get_view.TableOptions,
     wanted: frozenset[str],
     selection: dict[str, Any],
-    shown: list[Any],
+    shown: list[Event],
 ) -> None:
     from datetime import UTC, datetime
 
-    from steersman.client import BOOKMARK, DELETED
+    from steersman.client import DELETED
 
     from steer.wait.resuming_watch import watch_resuming
 
@@ -121,7 +123,7 @@ async def _follow(
     printers.format_rows(headings, [registry.cells(each, chosen, now) for each in shown], widths=widths)
     head = style.head and not shown
     async for event in watch_resuming(api.events, **selection):
-        if event.type in (BOOKMARK, DELETED) or (wanted and event.object.type not in wanted):
+        if event.object is None or event.type == DELETED or (wanted and event.object.type not in wanted):
             continue
         if not style.form.is_table:
             get_view.write([event.object], style, as_list=False)

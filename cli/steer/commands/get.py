@@ -16,7 +16,9 @@ from steer.output.formats import OutputFormat
 from steer.session import ResourceName
 
 if TYPE_CHECKING:
+    from steersman.autoscaling.v1 import Scale
     from steersman.client import Api
+    from steersman.kinds import Kind
 
 EPILOG = """\b
 Examples:
@@ -175,7 +177,7 @@ class _Search:
 
     async def show(self, wanted: list[tuple[ResourceName, str]], style: get_view.TableOptions) -> bool:
         """Print the objects; return whether all named objects exist."""
-        groups: dict[Any, list[Any]] = {}
+        groups: dict[Kind, list[Any]] = {}
         listed = False
         for item, where in wanted:
             if item.name is None:
@@ -211,7 +213,7 @@ class _Search:
             click.echo(f"No resources found{place}", err=True)
         return self._complete
 
-    async def _one(self, kind: Any, name: str, where: str) -> Any:
+    async def _one(self, kind: Kind, name: str, where: str) -> Any:
         from steersman import errors
 
         client = self._api.resource(kind)
@@ -228,7 +230,7 @@ class _Search:
             return None
 
 
-def _show_scales(scales: list[Any], style: get_view.TableOptions, *, as_list: bool) -> None:
+def _show_scales(scales: list[Scale], style: get_view.TableOptions, *, as_list: bool) -> None:
     from steersman.messages import codec
 
     from steer.output import printers

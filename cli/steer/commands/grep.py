@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -17,6 +17,7 @@ from steer.output.results import print_note
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import PodLogLine, PodSearchLogsResponse
 
 EPILOG = """\b
 Examples:
@@ -78,7 +79,7 @@ def command(
     if ignore_case:
         pattern = f"(?i){pattern}"
 
-    async def work(api: Api) -> tuple[list[Any], Any]:
+    async def work(api: Api) -> tuple[list[PodLogLine], PodSearchLogsResponse | None]:
         from steersman.core.v1.pod_log_search_pb2 import PodSearchLogsRequest
 
         request = PodSearchLogsRequest(
@@ -94,7 +95,7 @@ def command(
             request.since_time.FromDatetime(now - timedelta(seconds=since))
         if until is not None:
             request.until_time.FromDatetime(now - timedelta(seconds=until))
-        lines: list[Any] = []
+        lines: list[PodLogLine] = []
         last = None
         async for last in api.pods.rpc.search_logs(request):
             lines += last.lines
@@ -114,7 +115,7 @@ def command(
         raise SystemExit(FAILED)
 
 
-def _print(lines: list[Any], *, with_prefix: bool, with_namespace: bool) -> None:
+def _print(lines: list[PodLogLine], *, with_prefix: bool, with_namespace: bool) -> None:
     """Print lines, the oldest first. On a terminal, control characters are escaped."""
     is_terminal, in_colour = sys.stdout.isatty(), color.enabled(sys.stdout)
     colours: dict[str, str] = {}

@@ -6,7 +6,7 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -18,6 +18,7 @@ from steer.output.stream_writer import write_bytes, write_text
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import Pod, PodLogsRequest
 
 EPILOG = """\b
 Examples:
@@ -137,7 +138,7 @@ def command(
         raise SystemExit(code)
 
 
-async def _find_pods(api: Api, what: str, selector: str, *, every: bool) -> list[Any]:
+async def _find_pods(api: Api, what: str, selector: str, *, every: bool) -> list[Pod]:
     from steersman import errors
 
     from steer.selection import pods
@@ -153,7 +154,7 @@ async def _find_pods(api: Api, what: str, selector: str, *, every: bool) -> list
         raise CommandError(f"{error.message}; for logs of a removed pod: steer grep '' {name}", NOT_FOUND) from error
 
 
-def _containers(pod: Any, container: str, every: bool) -> list[str]:
+def _containers(pod: Pod, container: str, every: bool) -> list[str]:
     from steer.selection import pods
 
     return pods.container_names(pod) if every else [pods.choose_container(pod, container)]
@@ -169,7 +170,7 @@ def _moment(text: str) -> datetime:
     return moment
 
 
-async def _plain(api: Api, request: Any) -> None:
+async def _plain(api: Api, request: PodLogsRequest) -> None:
     """Copy one log to standard output; on a terminal, control characters are escaped."""
     if not sys.stdout.isatty():
         async for piece in api.pods.rpc.logs(request):
@@ -183,14 +184,14 @@ async def _plain(api: Api, request: Any) -> None:
     await write_text(harmless.text(b"", final=True))
 
 
-async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool, ignore_errors: bool) -> int:
+async def _several(api: Api, requests: list[PodLogsRequest], *, follow: bool, prefix: bool, ignore_errors: bool) -> int:
     """Print several logs line by line: one after the other, or interleaved when following."""
     from steersman import errors
 
     in_colour = color.enabled(sys.stdout)
     code = 0
 
-    async def show(number: int, request: Any) -> None:
+    async def show(number: int, request: PodLogsRequest) -> None:
         nonlocal code
         name = f"[pod/{request.name}/{request.container}] " if prefix else ""
         front = (color.colored(name, _COLOURS[number % len(_COLOURS)]) if in_colour else name) if name else ""
@@ -219,7 +220,7 @@ async def _several(api: Api, requests: list[Any], *, follow: bool, prefix: bool,
     return code
 
 
-async def _lines(api: Api, request: Any) -> AsyncIterator[list[bytes]]:
+async def _lines(api: Api, request: PodLogsRequest) -> AsyncIterator[list[bytes]]:
     """Yield the complete lines of a log as they arrive; a newline is added to the last one if missing.
 
     A line is broken when it exceeds `LINE_BYTES_MAX`.

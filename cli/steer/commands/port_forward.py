@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -15,6 +15,7 @@ from steer.selection.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import Pod, Service
 
 EPILOG = """\b
 Examples:
@@ -43,7 +44,7 @@ def ports(text: str) -> tuple[int | None, str]:
     return (int(local or "0") if separator else None), remote
 
 
-def port_of(pod: Any, service: Any, wanted: str) -> int:
+def port_of(pod: Pod, service: Service | None, wanted: str) -> int:
     """Resolve a port number or name to a container port, through the Service's target port if there is one.
 
     Raises:
@@ -105,7 +106,7 @@ def command(ctx: click.Context, what: str, forwards: tuple[str, ...], address: s
 
 
 async def _listen(
-    api: Api, stack: AsyncExitStack, pod: Any, port: int, address: str, local: int, gone: asyncio.Future[None]
+    api: Api, stack: AsyncExitStack, pod: Pod, port: int, address: str, local: int, gone: asyncio.Future[None]
 ) -> int:
     """Listen on a local port until the stack is closed; return the port. `gone` fails when the pod is not found."""
     from steersman import errors

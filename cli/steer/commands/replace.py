@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -16,6 +16,9 @@ from steer.flags.kubectl_flags import save_config_option, saves_config, validate
 from steer.flags.params import DURATION, Command, dry_run_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import Target, read_manifests
+
+if TYPE_CHECKING:
+    pass
 
 EPILOG = """\b
 Examples:

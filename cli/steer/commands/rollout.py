@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from steersman.client import DELETED, Api
@@ -22,6 +22,11 @@ from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 from steer.wait import rollout_status
+
+if TYPE_CHECKING:
+    from steersman.apps.v1 import Deployment
+
+    from steer.objects import Object, RolledOut
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -148,7 +153,7 @@ async def _next(api: Api, target: Target, version: str) -> Any:
     raise AssertionError("a watch ends only by an error")
 
 
-def _check_revision(obj: Any, target: Target, revision: int) -> None:
+def _check_revision(obj: RolledOut, target: Target, revision: int) -> None:
     if not revision:
         return
     if target.kind.kind != "Deployment":
@@ -215,10 +220,10 @@ def _show_versions(found: list[rollout_status.Revision], target: Target, results
     printers.write(f"{target}\n{printers.format_table(['REVISION', 'CHANGE-CAUSE'], rows)}")
 
 
-async def _versions(api: Api, target: Target, obj: Any) -> list[rollout_status.Revision]:
+async def _versions(api: Api, target: Target, obj: RolledOut) -> list[rollout_status.Revision]:
     from steersman.rules import selectors
 
-    client: Any = api.replicasets if target.kind.kind == "Deployment" else api.controllerrevisions
+    client = api.replicasets if target.kind.kind == "Deployment" else api.controllerrevisions
     query = str(selectors.of_message(obj.spec.selector))
     return rollout_status.revisions_of(obj, await client.list(namespace=target.namespace, label_selector=query))
 
@@ -289,7 +294,7 @@ def undo(ctx: click.Context, /, to_revision: int, manager: str, dry_run: str, fm
     raise SystemExit(session.run(ctx, options["namespace"], work))
 
 
-def _template_applier(obj: Any) -> str:
+def _template_applier(obj: Object) -> str:
     """Return the manager whose declarative apply describes a workload; empty if there is none."""
     entries = (entry for entry in obj.metadata.managed_fields if entry.operation == "Apply")
     # Such an entry owns the object itself.
@@ -335,13 +340,13 @@ def _change(
         raise SystemExit(session.run(ctx, options["namespace"], work))
 
 
-def _pause(target: Target, obj: Any) -> dict[str, Any]:
+def _pause(target: Target, obj: Deployment) -> dict[str, Any]:
     if obj.spec.paused:
         raise CommandError(f"{target} is already paused", FAILED)
     return {"spec": {"paused": True}}
 
 
-def _resume(target: Target, obj: Any) -> dict[str, Any]:
+def _resume(target: Target, obj: Deployment) -> dict[str, Any]:
     if not obj.spec.paused:
         raise CommandError(f"{target} is not paused", FAILED)
     return {"spec": {"paused": None}}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 from steersman.client import Api
@@ -15,6 +15,10 @@ from steer.flags.params import DURATION, Command, dry_run_option, manager_option
 from steer.generators import message, networking, pairs, workloads
 from steer.generators.create_generated import with_overrides
 from steer.output.results import Results, print_note
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod, Service
+
 
 EPILOG = """\b
 Examples:
@@ -174,7 +178,7 @@ def _variable(word: str) -> tuple[str, str]:
     return key, value
 
 
-async def _attached(api: Api, pod: Any, *, stdin: bool, tty: bool, restart: str, limit_s: float) -> int:
+async def _attached(api: Api, pod: Pod, *, stdin: bool, tty: bool, restart: str, limit_s: float) -> int:
     from steer.terminal.attach import attach_terminal, exit_code, wait_started
 
     namespace, name, container = pod.metadata.namespace, pod.metadata.name, pod.spec.containers[0].name
@@ -186,7 +190,7 @@ async def _attached(api: Api, pod: Any, *, stdin: bool, tty: bool, restart: str,
     return code or 0
 
 
-async def _remove(api: Api, objects: list[Any], *, quiet: bool) -> None:
+async def _remove(api: Api, objects: list[Pod | Service], *, quiet: bool) -> None:
     """Delete the created objects, ignoring those already deleted."""
     from steersman import errors
 

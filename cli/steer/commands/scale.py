@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -15,6 +15,9 @@ from steer.flags.params import DURATION, Command, dry_run_option, manager_option
 from steer.output.progress import ProgressLine
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+
+if TYPE_CHECKING:
+    pass
 
 EPILOG = """\b
 Examples:

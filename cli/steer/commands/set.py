@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -19,6 +19,10 @@ from steer.generators import access, pair
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.core.v1 import ConfigMap, EnvVar, PodSpec, PodTemplateSpec, Secret
 
 EPILOG = """\b
 Examples:
@@ -60,7 +64,7 @@ def _apply(ctx: click.Context, choice: ResourceArgs, verb: str, edit: Edit, vers
     """Edit all selected objects; with a `version`, only that resourceVersion."""
     fmt, dry_run, manager = flags["fmt"], flags["dry_run"], flags["manager"]
 
-    def decide(target: Target, obj: Any) -> dict[str, Any]:
+    def decide(target: Target, obj: Message) -> dict[str, Any]:
         from steersman.messages import codec
 
         from steer.edit.merge_patch import create_patch
@@ -86,10 +90,10 @@ def _apply(ctx: click.Context, choice: ResourceArgs, verb: str, edit: Edit, vers
     raise SystemExit(session.run(ctx, flags["namespace"], work))
 
 
-def _pod_spec(target: Target, obj: Any) -> Any:
+def _pod_spec(target: Target, obj: Message) -> PodSpec:
     from steersman.rules.pods.pod_security import template_of
 
-    template = template_of(target.kind.kind, obj)
+    template: PodTemplateSpec | None = template_of(target.kind.kind, obj)
     if template is None:
         raise CommandError(f"{target}: {target.kind.plural} have no pod template", USAGE)
     return template.spec
@@ -113,7 +117,7 @@ def image(ctx: click.Context, words: tuple[str, ...], **flags: Any) -> None:
     if not images:
         raise CommandError("specify an image as CONTAINER=IMAGE", USAGE)
 
-    def change(target: Target, obj: Any) -> None:
+    def change(target: Target, obj: Message) -> None:
         template_edits.set_images(_pod_spec(target, obj), images)
 
     _apply(ctx, _choice(things, flags), "image", change, **flags)
@@ -161,7 +165,7 @@ def env(
 
     found = session.run(ctx, flags["namespace"], partial(_read_source, source)) if source else None
 
-    def change(target: Target, obj: Any) -> None:
+    def change(target: Target, obj: Message) -> None:
         spec = _pod_spec(target, obj)
         template_edits.set_variables(spec, edit, containers, overwrite=overwrite)
         if found is not None:
@@ -170,11 +174,12 @@ def env(
     _apply(ctx, choice, "env", change, **flags)
 
 
-async def _read_source(source: str, api: Api) -> Any:
+async def _read_source(source: str, api: Api) -> ConfigMap | Secret:
     named = session.parse_one_name([source])
     if named.kind.kind not in ("ConfigMap", "Secret"):
         raise CommandError(f"--from {source}: must be a ConfigMap or Secret", USAGE)
-    return await api.resource(named.kind).get(named.name or "", namespace=api.namespace)
+    client = api.configmaps if named.kind.kind == "ConfigMap" else api.secrets
+    return await client.get(named.name or "", namespace=api.namespace)
 
 
 async def _list(api: Api, choice: ResourceArgs, pattern: str) -> None:
@@ -187,7 +192,7 @@ async def _list(api: Api, choice: ResourceArgs, pattern: str) -> None:
                 printers.write(f"{each.name}={each.value}" if not each.HasField("value_from") else _reference(each))
 
 
-def _reference(variable: Any) -> str:
+def _reference(variable: EnvVar) -> str:
     source = variable.value_from
     for kind, reference in (("configmap", source.config_map_key_ref), ("secret", source.secret_key_ref)):
         if reference.key:
@@ -218,7 +223,7 @@ def resources(
     if not any(wanted):
         raise CommandError("specify --limits or --requests", USAGE)
 
-    def change(target: Target, obj: Any) -> None:
+    def change(target: Target, obj: Message) -> None:
         template_edits.set_resources(_pod_spec(target, obj), wanted[0], wanted[1], containers)
 
     _apply(ctx, _choice(words, flags), "resource requirements", change, **flags)
@@ -233,7 +238,7 @@ def serviceaccount(ctx: click.Context, words: tuple[str, ...], **flags: Any) -> 
     if "/" in account:
         raise CommandError("no service account given: specify KIND/NAME... ACCOUNT", USAGE)
 
-    def change(target: Target, obj: Any) -> None:
+    def change(target: Target, obj: Message) -> None:
         spec = _pod_spec(target, obj)
         spec.service_account_name = account
         spec.ClearField("service_account")

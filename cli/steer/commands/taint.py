@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -16,6 +16,9 @@ from steer.flags.kubectl_flags import validate_option
 from steer.flags.params import Command, dry_run_option, everything_option, manager_option, result_option
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import ResourceArgs, Target, resolve
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node, node_pb2
 
 EPILOG = """\b
 Examples:
@@ -68,7 +71,7 @@ def command(
         return failures.code
 
     async def one(api: Api, target: Target, edit: edits.TaintEdit, results: Results) -> None:
-        def decide(node: Any) -> dict[str, Any]:
+        def decide(node: Node) -> dict[str, Any]:
             present = [Taint(each.key, each.value, each.effect) for each in node.spec.taints]
             taken, missing, wanted = edit.conflicts(present), edit.missing(present), edit.applied(present)
             if missing:
@@ -87,7 +90,7 @@ def command(
     raise SystemExit(session.run(ctx, None, work))
 
 
-def _plain(taint: Taint, before: dict[tuple[str, str], Any]) -> dict[str, Any]:
+def _plain(taint: Taint, before: dict[tuple[str, str], node_pb2.Taint]) -> dict[str, Any]:
     """Return a taint as data; an unchanged one keeps its timeAdded."""
     from steersman.messages import codec
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -14,6 +14,9 @@ from steer.errors import USAGE, CommandError
 from steer.flags.params import DURATION, Command, Group
 from steer.output import printers
 from steer.output.results import print_note
+
+if TYPE_CHECKING:
+    from steersman.metrics.v1 import NodeMetricsList, PodMetricsList
 
 EPILOG = """\b
 Examples:
@@ -197,7 +200,7 @@ def _draw(
         )
 
 
-def _warn_unanswered(found: Any) -> None:
+def _warn_unanswered(found: NodeMetricsList | PodMetricsList) -> None:
     for each in found.unanswered:
         print_note(f"warning: no metrics from node {each.node}: {each.reason}")
 

@@ -17,6 +17,7 @@ from steer.output import color, printers
 if TYPE_CHECKING:
     from steersman.client import Api
 
+
 EPILOG = """\b
 Examples:
   steer tree deploy/web         its replica sets and pods, with their health

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 import steersman
+
+if TYPE_CHECKING:
+    from steersman.client import Api
 
 EPILOG = """\b
 Examples:
@@ -54,7 +57,7 @@ def _data(data: dict[str, Any], fmt: str | None) -> None:
 def _ask(ctx: click.Context) -> dict[str, str]:
     from steer import session
 
-    async def work(api: Any) -> dict[str, str]:
+    async def work(api: Api) -> dict[str, str]:
         from steersman._client import versions
 
         answer = await versions.of_server(api)

@@ -149,11 +149,11 @@ class _Wait:
     async def run(self, timeout_s: float) -> Any:
         from steersman import errors
 
-        client: Any = self._api.resource(self.target.kind)
+        client = self._api.resource(self.target.kind)
         wanted = self._until("")
         self.wanted = wanted.text
         try:
-            now: Any = await self.target.fetch(self._api)
+            now = await self.target.fetch(self._api)
         except errors.NotFound:
             if not wanted(None) and not self._may_come:
                 raise
@@ -166,7 +166,7 @@ class _Wait:
             self.target.name, wanted, namespace=self.target.namespace, timeout_s=max(0.001, timeout_s)
         )
 
-    def report(self, task: asyncio.Task[Any]) -> int:
+    def report(self, task: asyncio.Task[object]) -> int:
         """Print the outcome; return the exit code."""
         from steersman import errors
         from steersman.until import WaitTimeout

@@ -65,7 +65,7 @@ def command(
         try:
             for item in named:
                 try:
-                    obj: Any = await api.resource(item.kind).get(item.name or "", namespace=api.namespace)
+                    obj = await api.resource(item.kind).get(item.name or "", namespace=api.namespace)
                 except errors.NotFound:
                     is_pod = item.kind.kind == "Pod"
                     deleted = await explain_deleted_pod(api, item.name or "", datetime.now(UTC)) if is_pod else None

@@ -15,12 +15,15 @@ import json
 from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
 from contextlib import aclosing
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from google.protobuf import json_format
 
 from steer.dashboard.methods import Method
 from steer.errors import describe_error
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 CALLS_MAX = 50
 
@@ -68,7 +71,7 @@ def _parse(text: str | bytes) -> dict[str, Any] | None:
 
 
 async def _call(number: int, method: Method, data: Any, send: Send) -> None:
-    async def respond(response: Any) -> None:
+    async def respond(response: Message) -> None:
         await send(json.dumps({"call": number, "response": json_format.MessageToDict(response)}))
 
     try:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.manifests import files
@@ -24,6 +24,37 @@ from steer.columns.workloads import amount as number_or_share
 from steer.output import printers
 from steer.why.facts import amount
 from steer.why.pod import probe_words
+
+if TYPE_CHECKING:
+    from decimal import Decimal
+
+    from google.protobuf.message import Message
+    from steersman.apps.v1 import ReplicaSet
+    from steersman.batch.v1 import CronJob, Job
+    from steersman.core.v1 import (
+        ConfigMap,
+        Container,
+        ContainerStatus,
+        EnvFromSource,
+        EnvVar,
+        EphemeralContainerCommon,
+        Event,
+        LimitRange,
+        Namespace,
+        Node,
+        PersistentVolumeClaim,
+        Pod,
+        PodSpec,
+        PodTemplateSpec,
+        ResourceQuota,
+        Secret,
+        Service,
+        Toleration,
+    )
+    from steersman.discovery.v1 import EndpointSlice
+    from steersman.messages.types import Time
+
+    from steer.objects import Object, PodController
 
 # Depth, name and value of a line; a line without a value is a title.
 Line = tuple[int, str, str]
@@ -41,12 +72,12 @@ class RelatedObjects:
         quotas, limits: quotas and limit ranges of a namespace.
     """
 
-    events: Sequence[Any] = ()
-    pods: Sequence[Any] = ()
-    endpoints: Sequence[Any] = ()
-    owned: Sequence[Any] = ()
-    quotas: Sequence[Any] = ()
-    limits: Sequence[Any] = ()
+    events: Sequence[Event] = ()
+    pods: Sequence[Pod] = ()
+    endpoints: Sequence[EndpointSlice] = ()
+    owned: Sequence[ReplicaSet] = ()
+    quotas: Sequence[ResourceQuota] = ()
+    limits: Sequence[LimitRange] = ()
     show_events: bool = field(default=True)
 
 
@@ -87,11 +118,11 @@ def _pairs(values: Mapping[str, str], separator: str = "=") -> str:
     return "\n".join(f"{key}{separator}{value}" for key, value in sorted(values.items())) or "<none>"
 
 
-def _moment(stamp: Any, now: datetime) -> str:
+def _moment(stamp: Time, now: datetime) -> str:
     return f"{codec.show_time(stamp)} ({cells.age(stamp, now)} ago)" if stamp.seconds else "<unset>"
 
 
-def _head(obj: Any, kind: kinds.Kind, now: datetime) -> Iterable[Line]:
+def _head(obj: Object, kind: kinds.Kind, now: datetime) -> Iterable[Line]:
     metadata = obj.metadata
     yield 0, "Name", metadata.name
     if kind.namespaced:
@@ -117,7 +148,7 @@ def _head(obj: Any, kind: kinds.Kind, now: datetime) -> Iterable[Line]:
 # --- pods -----------------------------------------------------------------------------------------------------------
 
 
-def _pod(pod: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _pod(pod: Pod, related: RelatedObjects, now: datetime) -> list[Line]:
     spec, status = pod.spec, pod.status
     node = f"{spec.node_name}/{status.host_ip}".rstrip("/") if spec.node_name else "<none>"
     lines: list[Line] = [
@@ -135,16 +166,17 @@ def _pod(pod: Any, related: RelatedObjects, now: datetime) -> list[Line]:
     ]
     if status.nominated_node_name:
         lines.append((0, "Nominated Node", status.nominated_node_name))
+    ephemeral = [each.ephemeral_container_common for each in spec.ephemeral_containers]
     for title, specs, statuses in (
         ("Init Containers", spec.init_containers, status.init_container_statuses),
         ("Containers", spec.containers, status.container_statuses),
-        ("Ephemeral Containers", spec.ephemeral_containers, status.ephemeral_container_statuses),
+        ("Ephemeral Containers", ephemeral, status.ephemeral_container_statuses),
     ):
         lines += _containers(title, specs, {each.name: each for each in statuses}, now)
     return lines + _volumes(spec)
 
 
-def _toleration(toleration: Any) -> str:
+def _toleration(toleration: Toleration) -> str:
     value = f"={toleration.value}" if toleration.value else ""
     text = f"{toleration.key}{value}" + (f":{toleration.effect}" if toleration.effect else "")
     text = text or "everything"
@@ -153,12 +185,14 @@ def _toleration(toleration: Any) -> str:
     return text + (f" for {toleration.toleration_seconds}s" if toleration.HasField("toleration_seconds") else "")
 
 
-def _containers(title: str, specs: Sequence[Any], statuses: Mapping[str, Any], now: datetime) -> list[Line]:
+def _containers(
+    title: str,
+    specs: Sequence[Container | EphemeralContainerCommon],
+    statuses: Mapping[str, ContainerStatus],
+    now: datetime,
+) -> list[Line]:
     lines: list[Line] = [(0, title, "")] if specs else []
-    for each in specs:
-        container = each
-        if hasattr(each, "ephemeral_container_common"):
-            container = each.ephemeral_container_common
+    for container in specs:
         lines += [(1, container.name, ""), (2, "Image", container.image)]
         status = statuses.get(container.name)
         if container.command or container.args:
@@ -187,7 +221,7 @@ def _containers(title: str, specs: Sequence[Any], statuses: Mapping[str, Any], n
     return lines
 
 
-def _state(status: Any, now: datetime) -> list[Line]:
+def _state(status: ContainerStatus, now: datetime) -> list[Line]:
     lines: list[Line] = []
     for title, state in (("State", status.state), ("Last State", status.last_state)):
         if state.HasField("running"):
@@ -204,14 +238,14 @@ def _state(status: Any, now: datetime) -> list[Line]:
     return lines
 
 
-def _variable(variable: Any) -> str:
+def _variable(variable: EnvVar) -> str:
     source = variable.value_from
     if source.HasField("config_map_key_ref"):
         reference = source.config_map_key_ref
         text = f"key {reference.key} of configmap {reference.local_object_reference.name}"
     elif source.HasField("secret_key_ref"):
-        reference = source.secret_key_ref
-        text = f"key {reference.key} of secret {reference.local_object_reference.name}"
+        secret = source.secret_key_ref
+        text = f"key {secret.key} of secret {secret.local_object_reference.name}"
     elif source.HasField("field_ref"):
         text = f"field {source.field_ref.field_path}"
     elif source.HasField("resource_field_ref"):
@@ -221,7 +255,7 @@ def _variable(variable: Any) -> str:
     return f"{variable.name}: <{text}>"
 
 
-def _source(source: Any) -> str:
+def _source(source: EnvFromSource) -> str:
     kind, part = (
         ("configmap", source.config_map_ref) if source.HasField("config_map_ref") else ("secret", source.secret_ref)
     )
@@ -229,7 +263,7 @@ def _source(source: Any) -> str:
     return f"<all of {kind} {part.local_object_reference.name}{prefix}>"
 
 
-def _volumes(spec: Any) -> list[Line]:
+def _volumes(spec: PodSpec) -> list[Line]:
     lines: list[Line] = [(0, "Volumes", "" if spec.volumes else "<none>")]
     for volume in spec.volumes:
         kind, value = next(((f.json_name, v) for f, v in volume.volume_source.ListFields()), ("emptyDir", None))
@@ -242,7 +276,7 @@ def _volumes(spec: Any) -> list[Line]:
 # --- workloads ------------------------------------------------------------------------------------------------------
 
 
-def _template(template: Any, now: datetime) -> list[Line]:
+def _template(template: PodTemplateSpec, now: datetime) -> list[Line]:
     spec = template.spec
     lines: list[Line] = [(0, "Pod Template", ""), (1, "Labels", _pairs(template.metadata.labels))]
     if spec.service_account_name:
@@ -252,14 +286,14 @@ def _template(template: Any, now: datetime) -> list[Line]:
     return lines + [(depth + 1, name, value) for depth, name, value in _volumes(spec)]
 
 
-def _selector(obj: Any) -> str:
+def _selector(obj: PodController) -> str:
     from steersman.rules import selectors
 
     selector = obj.spec.selector
     return str(selectors.of_message(selector) if hasattr(selector, "match_labels") else selectors.of_map(selector))
 
 
-def _phases(pods: Sequence[Any]) -> str:
+def _phases(pods: Sequence[Pod]) -> str:
     counts = dict.fromkeys(("Running", "Pending", "Succeeded", "Failed"), 0)
     for pod in pods:
         counts[pod.status.phase] = counts.get(pod.status.phase, 0) + 1
@@ -300,7 +334,7 @@ def _workload(obj: Any, related: RelatedObjects, now: datetime) -> list[Line]:
     return lines
 
 
-def _job(job: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _job(job: Job, related: RelatedObjects, now: datetime) -> list[Line]:
     spec, status = job.spec, job.status
     active = f"{status.active} Active ({status.ready} Ready)"
     lines: list[Line] = [
@@ -323,7 +357,7 @@ def _job(job: Any, related: RelatedObjects, now: datetime) -> list[Line]:
     return [*lines, *_template(spec.template, now)]
 
 
-def _cron_job(cron_job: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _cron_job(cron_job: CronJob, related: RelatedObjects, now: datetime) -> list[Line]:
     spec, status = cron_job.spec, cron_job.status
     deadline = f"{spec.starting_deadline_seconds}s" if spec.HasField("starting_deadline_seconds") else "<unset>"
     return [
@@ -344,7 +378,7 @@ def _cron_job(cron_job: Any, related: RelatedObjects, now: datetime) -> list[Lin
 # --- services, nodes, namespaces, settings --------------------------------------------------------------------------
 
 
-def _service(service: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _service(service: Service, related: RelatedObjects, now: datetime) -> list[Line]:
     spec = service.spec
     lines: list[Line] = [
         (0, "Selector", _pairs(spec.selector).replace("\n", ",")),
@@ -367,7 +401,7 @@ def _service(service: Any, related: RelatedObjects, now: datetime) -> list[Line]
     return lines
 
 
-def _endpoints(slices: Sequence[Any], name: str) -> str:
+def _endpoints(slices: Sequence[EndpointSlice], name: str) -> str:
     found = []
     for each in slices:
         number = next((port.port for port in each.ports if port.name == name), 0)
@@ -378,7 +412,7 @@ def _endpoints(slices: Sequence[Any], name: str) -> str:
     return ",".join(found[:3]) + more or "<none>"
 
 
-def _node(node: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _node(node: Node, related: RelatedObjects, now: datetime) -> list[Line]:
     info = node.status.node_info
     lines: list[Line] = [
         (
@@ -421,14 +455,14 @@ def _node(node: Any, related: RelatedObjects, now: datetime) -> list[Line]:
     return lines
 
 
-def _of(name: str, asked: Any, has: Any) -> str:
+def _of(name: str, asked: Decimal | None, has: Decimal | None) -> str:
     if not asked:
         return "0"
     share = f" ({int(100 * asked / has)}%)" if has else ""
     return f"{amount(name, asked)}{share}"
 
 
-def _namespace(namespace: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _namespace(namespace: Namespace, related: RelatedObjects, now: datetime) -> list[Line]:
     lines: list[Line] = [(0, "Status", namespace.status.phase)]
     if not related.quotas:
         lines.append((0, "Resource Quotas", "No resource quota."))
@@ -450,16 +484,16 @@ def _namespace(namespace: Any, related: RelatedObjects, now: datetime) -> list[L
     return lines
 
 
-def _used(quota: Any) -> list[Line]:
+def _used(quota: ResourceQuota) -> list[Line]:
     hard, used = quota.status.hard or quota.spec.hard, quota.status.used
     return [(1, key, f"{used[key].value if key in used else '?'} of {hard[key].value}") for key in sorted(hard)]
 
 
-def _quota(quota: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _quota(quota: ResourceQuota, related: RelatedObjects, now: datetime) -> list[Line]:
     return [(0, "Used", ""), *_used(quota)]
 
 
-def _config_map(obj: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _config_map(obj: ConfigMap, related: RelatedObjects, now: datetime) -> list[Line]:
     lines: list[Line] = [(0, "Data", "" if obj.data else "<none>")]
     for key, value in sorted(obj.data.items()):
         lines += [(1, key, value.rstrip("\n"))]
@@ -471,12 +505,12 @@ def _config_map(obj: Any, related: RelatedObjects, now: datetime) -> list[Line]:
     return lines
 
 
-def _secret(obj: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _secret(obj: Secret, related: RelatedObjects, now: datetime) -> list[Line]:
     lines: list[Line] = [(0, "Type", obj.type), (0, "Data", "" if obj.data else "<none>")]
     return lines + [(1, key, f"{len(value)} bytes") for key, value in sorted(obj.data.items())]
 
 
-def _claim(claim: Any, related: RelatedObjects, now: datetime) -> list[Line]:
+def _claim(claim: PersistentVolumeClaim, related: RelatedObjects, now: datetime) -> list[Line]:
     users = [pod.metadata.name for pod in related.pods if claim.metadata.name in claims_in(pod)]
     source = claim.spec.data_source_ref
     wanted = claim.spec.resources.requests
@@ -515,21 +549,21 @@ _LAYOUTS: dict[str, Callable[[Any, RelatedObjects, datetime], list[Line]]] = {
 # --- any kind -------------------------------------------------------------------------------------------------------
 
 
-def _as_manifest(obj: Any) -> list[str]:
+def _as_manifest(obj: Message) -> list[str]:
     """Format everything but the metadata as in a manifest."""
     data = codec.encode(obj)
     data.pop("metadata", None)
     return [_section(name, value) for name, value in data.items()]
 
 
-def _section(name: str, value: Any) -> str:
+def _section(name: str, value: object) -> str:
     title = name[0].upper() + name[1:]
     if isinstance(value, (dict, list)):
         return f"{title}:\n" + _indented(files.yaml_of([value]).rstrip("\n"))
     return f"{title}: {value}"
 
 
-def _conditions(obj: Any, now: datetime) -> list[str]:
+def _conditions(obj: Message, now: datetime) -> list[str]:
     found = getattr(getattr(obj, "status", None), "conditions", ())
     if not found:
         return []
@@ -544,7 +578,7 @@ def _conditions(obj: Any, now: datetime) -> list[str]:
     return ["Conditions:\n" + _indented(printers.format_table(headings, rows))]
 
 
-def _events(events: Sequence[Any], now: datetime) -> str:
+def _events(events: Sequence[Event], now: datetime) -> str:
     if not events:
         return "Events: <none>"
     rows = []

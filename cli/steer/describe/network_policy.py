@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules import selectors
+
+if TYPE_CHECKING:
+    from steersman.networking.v1 import NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort
 
 NAMESPACE_NAME = "kubernetes.io/metadata.name"
 
 
-def rules_in_words(policy: Any) -> list[str]:
+def rules_in_words(policy: NetworkPolicy) -> list[str]:
     """Return which connections a NetworkPolicy allows: "in from pods app=web to port 80", "out to nothing"."""
     spec = policy.spec
     types = list(spec.policy_types) or ["Ingress", *(["Egress"] if spec.egress else [])]
@@ -24,11 +27,11 @@ def rules_in_words(policy: Any) -> list[str]:
     return found
 
 
-def _peers(peers: Iterable[Any]) -> str:
+def _peers(peers: Iterable[NetworkPolicyPeer]) -> str:
     return " or ".join(map(_peer, peers)) or "anywhere"
 
 
-def _peer(peer: Any) -> str:
+def _peer(peer: NetworkPolicyPeer) -> str:
     if peer.HasField("ip_block"):
         excepted = ", ".join(peer.ip_block.except_cidrs)
         return f"{peer.ip_block.cidr}{f' except {excepted}' if excepted else ''}"
@@ -43,7 +46,7 @@ def _peer(peer: Any) -> str:
     return f"{pods} of {f'namespaces {selector}' if selector.requirements else 'all namespaces'}"
 
 
-def _ports(ports: Iterable[Any], word: str) -> str:
+def _ports(ports: Iterable[NetworkPolicyPort], word: str) -> str:
     shown = []
     for each in ports:
         protocol = "" if each.protocol in ("", "TCP") else f"/{each.protocol}"

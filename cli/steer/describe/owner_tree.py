@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.rules import selectors
@@ -13,6 +13,13 @@ from steersman.rules.conditions import is_ready
 from steersman.rules.services.endpoints import takes_requests
 
 from steer.columns import cells, registry
+
+if TYPE_CHECKING:
+    from steersman.batch.v1 import CronJob, Job
+    from steersman.core.v1 import Node, PersistentVolumeClaim, Pod
+    from steersman.discovery.v1 import EndpointSlice
+
+    from steer.objects import Object
 
 GOOD, PROGRESSING, BAD, NEUTRAL = "good", "progressing", "bad", ""
 
@@ -56,7 +63,7 @@ def health_of(obj: Any) -> Health:
     return assess(obj) if assess is not None else Health(NEUTRAL)
 
 
-def _pod(pod: Any) -> Health:
+def _pod(pod: Pod) -> Health:
     word = registry.pod_status(pod)
     ready = sum(status.ready for status in pod.status.container_statuses)
     count = f"{word}, {ready}/{len(pod.spec.containers)} ready"
@@ -91,7 +98,7 @@ def _replicas(obj: Any) -> Health:
     return Health(GOOD if ready >= wanted else PROGRESSING, text)
 
 
-def _job(job: Any) -> Health:
+def _job(job: Job) -> Health:
     true = {each.type: each for each in job.status.conditions if each.status == "True"}
     if "Failed" in true:
         return Health(BAD, f"Failed: {true['Failed'].reason}")
@@ -102,26 +109,26 @@ def _job(job: Any) -> Health:
     return Health(PROGRESSING, f"{job.status.active} active, {job.status.succeeded} succeeded")
 
 
-def _cron_job(cron_job: Any) -> Health:
+def _cron_job(cron_job: CronJob) -> Health:
     return Health(NEUTRAL, "Suspended" if cron_job.spec.suspend else f"{len(cron_job.status.active)} active")
 
 
-def _slice(one: Any) -> Health:
+def _slice(one: EndpointSlice) -> Health:
     ready = sum(map(takes_requests, one.endpoints))
     return Health(GOOD if ready else PROGRESSING, f"{ready}/{len(one.endpoints)} ready")
 
 
-def _claim(claim: Any) -> Health:
+def _claim(claim: PersistentVolumeClaim) -> Health:
     phase = claim.status.phase or "Pending"
     return Health(GOOD if phase == "Bound" else BAD if phase == "Lost" else PROGRESSING, phase)
 
 
-def _node(node: Any) -> Health:
+def _node(node: Node) -> Health:
     ready = is_ready(node)
     return Health(GOOD if ready else BAD, "Ready" if ready else "NotReady")
 
 
-_ASSESSORS = {
+_ASSESSORS: dict[str, Callable[[Any], Health]] = {
     "Pod": _pod,
     "Deployment": _replicas,
     "ReplicaSet": _replicas,
@@ -136,9 +143,9 @@ _ASSESSORS = {
 }
 
 
-def owners_of(obj: Any, by_uid: dict[str, Any]) -> list[Any]:
+def owners_of(obj: Object, by_uid: dict[str, Object]) -> list[Object]:
     """Return the chain of owners of an object, topmost first."""
-    found: list[Any] = []
+    found: list[Object] = []
     current = obj
     seen = {obj.metadata.uid}
     while True:

@@ -5,12 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.clock import from_timestamp
 from steersman.messages import codec
 from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steersman.rules.owners import controller_of
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ContainerStatus, Event
+
+    from steer.objects import Object
 
 CREATED, CHANGED, DELETED, EVENT, WARNING = "created", "changed", "deleted", "event", "warning"
 # Maximum number of fields named per change.
@@ -89,7 +94,7 @@ def _moments_since(obj: Any, before: Any) -> Iterator[datetime]:
             yield moment
 
 
-def _moments(obj: Any) -> Iterator[datetime]:
+def _moments(obj: Object) -> Iterator[datetime]:
     stamps = [each.time for each in obj.metadata.managed_fields]
     status = getattr(obj, "status", None)
     for condition in getattr(status, "conditions", ()):
@@ -168,7 +173,7 @@ def _key_of(items: Sequence[Any]) -> str:
     return next((key for key in _KEYS if all(key in each for each in items)), "")
 
 
-def _value(value: Any, limit: int = 60) -> str:
+def _value(value: object, limit: int = 60) -> str:
     if value is None:
         return "<none>"
     if isinstance(value, Mapping):
@@ -267,7 +272,7 @@ def object_entries(obj: Any, about: str = "") -> list[TimelineEntry]:
     return entries
 
 
-def _runs(status: Any, about: str) -> Iterator[TimelineEntry]:
+def _runs(status: ContainerStatus, about: str) -> Iterator[TimelineEntry]:
     for state in (status.last_state, status.state):
         if state.HasField("running") and state.running.started_at.seconds:
             yield TimelineEntry(
@@ -289,7 +294,7 @@ def _runs(status: Any, about: str) -> Iterator[TimelineEntry]:
 # --- events ---------------------------------------------------------------------------------------------------------
 
 
-def event_entries(events: Iterable[Any], about: str = "") -> list[TimelineEntry]:
+def event_entries(events: Iterable[Event], about: str = "") -> list[TimelineEntry]:
     """Return the entries for events; a repeated event appears at its first and its last occurrence."""
     entries = []
     for event in events:

@@ -6,13 +6,18 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import aclosing
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import errors, kinds
 from steersman.client import ADDED, BOOKMARK, DELETED, Api
 
 from steer.describe import owner_tree, timeline
 from steer.describe.timeline import TimelineEntry
+
+if TYPE_CHECKING:
+    from steersman.resource import ResourceClient
+
+    from steer.objects import Object
 
 # A watch from a past revision replays its events at once: end the replay after this much silence, first and later.
 BEGIN_S, PAUSE_S = 2.0, 0.5
@@ -56,7 +61,7 @@ async def read_timeline(api: Api, kind: kinds.Kind, name: str, namespace: str, *
 async def _of_one(
     api: Api, kind: kinds.Kind, name: str, namespace: str, about: str, unseen: list[str]
 ) -> list[TimelineEntry]:
-    client: Any = api.resource(kind)
+    client: ResourceClient[Any] = api.resource(kind)
     gone: errors.NotFound | None = None
     try:
         obj: Any = await client.get(name, namespace=namespace)
@@ -83,7 +88,7 @@ async def _of_one(
     return entries + timeline.event_entries([e for e in events if e.involved_object.uid in uids], about)
 
 
-async def _versions(client: Any, name: str, namespace: str, obj: Any) -> list[tuple[str, Any]]:
+async def _versions(client: ResourceClient[Any], name: str, namespace: str, obj: Object) -> list[tuple[str, Any]]:
     """Return the versions in the apiserver's watch cache, oldest first; none if watching is not allowed."""
     since = "1"
     for _ in range(2):
@@ -100,7 +105,9 @@ async def _versions(client: Any, name: str, namespace: str, obj: Any) -> list[tu
     return []
 
 
-async def _versions_since(client: Any, name: str, namespace: str, obj: Any, since: str) -> list[tuple[str, Any]]:
+async def _versions_since(
+    client: ResourceClient[Any], name: str, namespace: str, obj: Object, since: str
+) -> list[tuple[str, Any]]:
     names = {ADDED: "ADDED", DELETED: "DELETED"}
     versions: list[tuple[str, Any]] = []
     watch = client.watch(namespace=namespace if client.kind.namespaced else "", name=name, resource_version=since)
@@ -124,7 +131,7 @@ async def _versions_since(client: Any, name: str, namespace: str, obj: Any, sinc
 async def _owned(api: Api, kind: kinds.Kind, name: str, namespace: str) -> Sequence[tuple[Any, Any]]:
     """Return all objects that an object owns, directly or indirectly."""
     try:
-        obj: Any = await api.resource(kind).get(name, namespace=namespace)
+        obj = await api.resource(kind).get(name, namespace=namespace)
     except errors.NotFound:
         return []
     usual = ("Pod", "ReplicaSet", "Job", "EndpointSlice", "PersistentVolumeClaim", "ControllerRevision")

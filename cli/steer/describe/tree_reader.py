@@ -62,7 +62,7 @@ async def read_tree(
     Raises:
         NotFound: the object does not exist.
     """
-    obj: Any = await api.resource(kind).get(name, namespace=namespace)
+    obj = await api.resource(kind).get(name, namespace=namespace)
     where = str(obj.metadata.namespace)
     looked = [each for each in kinds.every() if each.kind != "Event" and (every or each.kind in _USUAL or each == kind)]
     unseen: list[str] = []

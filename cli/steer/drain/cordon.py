@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from steersman.client import Api
@@ -13,6 +13,9 @@ from steer.errors import USAGE, CommandError
 from steer.flags.params import Command, dry_run_option, manager_option
 from steer.output.results import ErrorCollector, Results
 from steer.selection.resources import Target
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node
 
 
 async def nodes(api: Api, words: tuple[str, ...], selector: str) -> list[Target]:
@@ -47,7 +50,7 @@ async def set_unschedulable(
         NotFound: the node does not exist.
     """
 
-    def decide(node: Any) -> dict[str, Any]:
+    def decide(node: Node) -> dict[str, Any]:
         return {} if node.spec.unschedulable == unschedulable else {"spec": {"unschedulable": unschedulable or None}}
 
     obj, was_changed = await patch_if_unchanged(api, target, decide, manager=manager, dry_run=dry_run)

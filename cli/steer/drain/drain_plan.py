@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.owners import controller_of
 from steersman.rules.pods.static_pods import MIRROR
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod
 
 
 @dataclass(frozen=True)
@@ -35,12 +38,12 @@ class DrainPlan:
         warnings: consequences to report, and the affected pods.
     """
 
-    go: tuple[Any, ...]
+    go: tuple[Pod, ...]
     forbidden: dict[str, list[str]] = field(default_factory=dict)
     warnings: dict[str, list[str]] = field(default_factory=dict)
 
 
-def plan(pods: Sequence[Any], daemon_sets: Collection[tuple[str, str]], rules: DrainOptions) -> DrainPlan:
+def plan(pods: Sequence[Pod], daemon_sets: Collection[tuple[str, str]], rules: DrainOptions) -> DrainPlan:
     """Decide for each pod.
 
     Args:
@@ -48,11 +51,11 @@ def plan(pods: Sequence[Any], daemon_sets: Collection[tuple[str, str]], rules: D
         daemon_sets: (namespace, name) of all existing DaemonSets.
         rules: the user's flags.
     """
-    go: list[Any] = []
+    go: list[Pod] = []
     forbidden: dict[str, list[str]] = {}
     warnings: dict[str, list[str]] = {}
 
-    def note(where: dict[str, list[str]], text: str, pod: Any) -> None:
+    def note(where: dict[str, list[str]], text: str, pod: Pod) -> None:
         where.setdefault(text, []).append(name_of(pod))
 
     for pod in pods:
@@ -90,10 +93,10 @@ def plan(pods: Sequence[Any], daemon_sets: Collection[tuple[str, str]], rules: D
     return DrainPlan(tuple(go), forbidden, warnings)
 
 
-def _keeps_data(pod: Any) -> bool:
+def _keeps_data(pod: Pod) -> bool:
     return any(volume.volume_source.HasField("empty_dir") for volume in pod.spec.volumes)
 
 
-def name_of(pod: Any) -> str:
+def name_of(pod: Pod) -> str:
     """Return NAMESPACE/NAME, as used in messages."""
     return f"{pod.metadata.namespace}/{pod.metadata.name}"

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.client import Api
 from steersman.meta.v1.requests_pb2 import MERGE_PATCH
 
 from steer.edit.merge_patch import apply_patch
 from steer.selection.resources import Target
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+
+    from steer.objects import Object
 
 ATTEMPTS = 10
 
@@ -74,11 +79,11 @@ async def patch_if_unchanged(
     raise AssertionError("unreachable")
 
 
-def _version(obj: Any) -> str:
+def _version(obj: Object) -> str:
     return str(obj.metadata.resource_version)
 
 
-def apply_locally(obj: Any, patch: dict[str, Any]) -> Any:
+def apply_locally(obj: Message, patch: dict[str, Any]) -> Any:
     """Apply a merge patch without the server's defaulting and validation."""
     from steersman.messages import codec
 

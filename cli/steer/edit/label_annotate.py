@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 from steersman.client import Api
@@ -17,6 +17,9 @@ from steer.flags.params import Command, dry_run_option, manager_option, result_o
 from steer.output import printers
 from steer.output.results import ErrorCollector, Results, print_note
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
+
+if TYPE_CHECKING:
+    from steer.objects import Object
 
 
 class MetadataMap(NamedTuple):
@@ -116,7 +119,7 @@ class _MapEditor:
     dry_run: str
     version: str
 
-    def patch(self, target: Target, obj: Any) -> dict[str, Any]:
+    def patch(self, target: Target, obj: Object) -> dict[str, Any]:
         """Return the merge patch for an object; empty if nothing would change."""
         present = dict(getattr(obj.metadata, self.about.field))
         taken = self.edit.conflicts(present)
@@ -130,7 +133,7 @@ class _MapEditor:
         """Return the resulting object, and whether it changed; print a note for missing keys."""
         present: dict[str, str] = {}
 
-        def decide(obj: Any) -> dict[str, Any]:
+        def decide(obj: Object) -> dict[str, Any]:
             present.clear()
             present.update(getattr(obj.metadata, self.about.field))
             return self.patch(target, obj)
@@ -149,7 +152,7 @@ def _result_verb(about: MetadataMap, edit: edits.MapEdit, was_changed: bool) -> 
     return f"un{about.done}" if about.verb == "label" and not edit.put else about.done
 
 
-def _list(obj: Any, about: MetadataMap, *, head: bool) -> None:
+def _list(obj: Object, about: MetadataMap, *, head: bool) -> None:
     entries = dict(getattr(obj.metadata, about.field))
     if head:
         printers.write(f"{printers.full_name(obj)}:")

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 
 from steer.errors import USAGE, CommandError
 from steer.flags.edits import MapEdit
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import ConfigMap, Container, PodSpec, Secret
+
 EVERY = "*"
 
 
-def containers(spec: Any, pattern: str) -> list[Any]:
+def containers(spec: PodSpec, pattern: str) -> list[Container]:
     """Return the containers whose names match a pattern.
 
     Raises:
@@ -42,14 +45,14 @@ def pairs(words: Iterable[str], example: str) -> dict[str, str]:
     return found
 
 
-def set_images(spec: Any, images: Mapping[str, str]) -> None:
+def set_images(spec: PodSpec, images: Mapping[str, str]) -> None:
     """Set the image of each named container; `*` matches all."""
     for name, image in images.items():
         for container in containers(spec, name):
             container.image = image
 
 
-def set_variables(spec: Any, edit: MapEdit, pattern: str, *, overwrite: bool) -> None:
+def set_variables(spec: PodSpec, edit: MapEdit, pattern: str, *, overwrite: bool) -> None:
     """Set and remove environment variables.
 
     Raises:
@@ -75,7 +78,9 @@ def set_variables(spec: Any, edit: MapEdit, pattern: str, *, overwrite: bool) ->
             container.env.extend(copies)
 
 
-def add_variables_from(spec: Any, source: Any, keys: Sequence[str], prefix: str, pattern: str) -> None:
+def add_variables_from(
+    spec: PodSpec, source: ConfigMap | Secret, keys: Sequence[str], prefix: str, pattern: str
+) -> None:
     """Add a variable for each key of a ConfigMap or Secret, or for the given keys.
 
     Raises:
@@ -96,7 +101,7 @@ def add_variables_from(spec: Any, source: Any, keys: Sequence[str], prefix: str,
             reference.key, reference.local_object_reference.name = key, source.metadata.name
 
 
-def set_resources(spec: Any, limits: Mapping[str, str], requests: Mapping[str, str], pattern: str) -> None:
+def set_resources(spec: PodSpec, limits: Mapping[str, str], requests: Mapping[str, str], pattern: str) -> None:
     """Set resource limits and requests; "0" removes one.
 
     Raises:

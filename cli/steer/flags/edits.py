@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.rules.validation import names
 
 from steer.errors import USAGE, CommandError
+
+if TYPE_CHECKING:
+    from google.rpc.error_details_pb2 import BadRequest
 
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
@@ -89,7 +92,7 @@ def map_edit(words: Sequence[str], *, labels: bool) -> MapEdit:
     return MapEdit(put, frozenset(remove))
 
 
-def _check(word: str, violations: Sequence[Any]) -> None:
+def _check(word: str, violations: Sequence[BadRequest.FieldViolation]) -> None:
     if violations:
         raise CommandError(f"{word!r}: {violations[0].description}", USAGE)
 

@@ -5,6 +5,7 @@ Each generator returns an object as plain data, as in a manifest; `message` conv
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from steer.errors import USAGE, CommandError
@@ -26,7 +27,7 @@ def message(data: Data) -> Any:
         raise CommandError("; ".join(map(str, error.problems)), USAGE) from error
 
 
-def base(api_version: str, kind: str, name: str, **metadata: Any) -> Data:
+def base(api_version: str, kind: str, name: str, **metadata: object) -> Data:
     """Return apiVersion, kind and metadata of an object."""
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, **metadata}}
 
@@ -43,7 +44,7 @@ def pair(word: str, what: str) -> tuple[str, str]:
     return key, value
 
 
-def pairs(words: Any, what: str) -> dict[str, str]:
+def pairs(words: Iterable[str], what: str) -> dict[str, str]:
     """Parse several `KEY=VALUE`, each of which may be a comma-separated list.
 
     Raises:
@@ -52,7 +53,7 @@ def pairs(words: Any, what: str) -> dict[str, str]:
     return dict(pair(part, what) for word in words for part in word.split(",") if part)
 
 
-def commas(words: Any) -> list[str]:
+def commas(words: Iterable[str]) -> list[str]:
     """Split comma-separated lists; remove duplicates."""
     return list(dict.fromkeys(part.strip() for word in words for part in word.split(",") if part.strip()))
 

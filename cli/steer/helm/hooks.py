@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from steersman import errors, until
 from steersman.client import Api
@@ -62,7 +61,7 @@ async def _wait(api: Api, hook: Hook, event: str, timeout_s: float) -> None:
         wanted, failed = until.field("status.phase", "Succeeded"), until.field("status.phase", "Failed")
     else:
         return
-    client: Any = api.resource(target.kind)
+    client = api.resource(target.kind)
     progress = ProgressLine()
     progress.show(f"waiting for {event} hook {target}")
     try:

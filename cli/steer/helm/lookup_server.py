@@ -50,7 +50,7 @@ class _Server(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def handle_error(self, request: Any, client_address: Any) -> None:
+    def handle_error(self, request: object, client_address: object) -> None:
         """Print no traceback: `helm` reports a request that failed, unless it was ended itself."""
 
 
@@ -95,7 +95,7 @@ class KubernetesView:
                 self.end_headers()
                 self.wfile.write(body)
 
-            def log_message(self, format: str, *args: Any) -> None:
+            def log_message(self, format: str, *args: object) -> None:
                 """Print nothing."""
 
         with _Server(("127.0.0.1", 0), Handler) as server:
@@ -148,7 +148,7 @@ class KubernetesView:
 
     async def _fetch(self, resource: Resource, namespace: str, name: str) -> dict[str, Any]:
         api_version = f"{resource.group}/{resource.version}" if resource.group else resource.version
-        client: Any = self._api.resource(kinds.by_api(api_version, resource.kind))
+        client = self._api.resource(kinds.by_api(api_version, resource.kind))
         if name:
             return codec.encode_object(await client.get(name, namespace=namespace))
         items = [codec.encode_object(obj) for obj in await client.list(namespace=namespace)]

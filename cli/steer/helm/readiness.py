@@ -38,7 +38,7 @@ async def wait(api: Api, targets: Sequence[Target], timeout_s: float) -> None:
     progress = ProgressLine()
 
     async def wait_for(name: str, target: Target, state: Callable[[Any], bool]) -> None:
-        client: Any = api.resource(target.kind)
+        client = api.resource(target.kind)
         await client.wait(target.name, state, namespace=target.namespace)
         del waited[name]
         progress.show(f"waiting for {', '.join(waited)}")

@@ -113,7 +113,7 @@ def check_size(release: Release) -> None:
         )
 
 
-def from_secret(secret: Any) -> Release:
+def from_secret(secret: Secret) -> Release:
     """Return the revision that a Secret stores.
 
     Raises:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.manifests.files import Manifest, ManifestReading
 
 from steer.helm.release import Release
 from steer.selection.resources import Target
+
+if TYPE_CHECKING:
+    from steer.objects import Object
 
 # Helm's own, so that releases and other tools recognize each other's objects.
 OWNER, OWNER_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"
@@ -125,7 +128,7 @@ def only_in(old: Iterable[Target], new: Iterable[Target]) -> list[Target]:
     return sorted(going.values(), key=lambda target: -_RANKS.get(target.kind.kind, _OTHERS))
 
 
-def is_owned(live: Any, release: Release) -> bool:
+def is_owned(live: Object, release: Release) -> bool:
     """Return whether an object in the cluster belongs to a release."""
     annotations = live.metadata.annotations
     return (annotations.get(OWNER), annotations.get(OWNER_NAMESPACE)) == (release.name, release.namespace)
@@ -139,12 +142,12 @@ def is_kept(live: Any) -> bool:
     return kinds.of(live).kind == DEFINITION or live.metadata.annotations.get(POLICY, "").lower() == "keep"
 
 
-def is_deletable(live: Any, release: Release) -> bool:
+def is_deletable(live: Object, release: Release) -> bool:
     """Return whether an object is deleted when its release no longer has it."""
     return is_owned(live, release) and not is_kept(live)
 
 
-def owner_of(live: Any) -> str:
+def owner_of(live: Object) -> str:
     """Return the release that owns an object, for people; empty if there is none."""
     annotations = live.metadata.annotations
     if OWNER not in annotations:

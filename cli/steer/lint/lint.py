@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import kinds
 from steersman.manifests.files import Manifest, Place
@@ -13,6 +13,9 @@ from steersman.rules.pods import pod_security
 
 from steer.lint import offline_validation
 from steer.selection.suggestions import closest
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import PodTemplateSpec, Service
 
 ERROR, WARNING = "error", "warning"
 
@@ -108,7 +111,7 @@ def _between(manifests: Sequence[Manifest], namespace: str) -> Iterator[LintMess
                 yield LintMessage(WARNING, manifest.place_of(field), text)
 
 
-def _selects_nothing(wanted: Any, service: Any, templates: Sequence[Any]) -> str:
+def _selects_nothing(wanted: object, service: Service, templates: Sequence[PodTemplateSpec]) -> str:
     text = f"spec.selector: no pod in the manifests has the labels {wanted}"
     for key, value in sorted(service.spec.selector.items()):
         there = {template.metadata.labels[key] for template in templates if key in template.metadata.labels}

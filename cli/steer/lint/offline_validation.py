@@ -8,10 +8,14 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.errors import FieldViolation
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.batch.v1 import Job
 
 _DEFAULTING, _VALIDATION = "steersman.rules.defaults", "steersman.rules.validation"
 # Module and function by the kind's qualified plural.
@@ -152,7 +156,7 @@ def defaulted(obj: Any, namespace: str = "default") -> Any:
     return copy
 
 
-def _select_its_own(job: Any) -> None:
+def _select_its_own(job: Job) -> None:
     """Add the generated labels and selector of a Job."""
     from steersman.rules.validation.workloads import job as validation
 
@@ -171,7 +175,7 @@ def _select_its_own(job: Any) -> None:
         job.spec.selector.match_labels[validation.UID_LABEL] = uid
 
 
-def violations(obj: Any, namespace: str = "default") -> list[FieldViolation]:
+def violations(obj: Message, namespace: str = "default") -> list[FieldViolation]:
     """Return the violations for which the apiserver would reject a new object.
 
     Args:

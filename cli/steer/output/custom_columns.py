@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steer.output import jsonpath
+
+if TYPE_CHECKING:
+    pass
 
 NONE = "<none>"
 
@@ -22,7 +25,7 @@ class CustomColumn:
     heading: str
     path: jsonpath.JsonPath
 
-    def cell(self, data: Any) -> str:
+    def cell(self, data: object) -> str:
         """Return the cell for an object as plain data; several values are joined by commas.
 
         Raises:
@@ -84,7 +87,7 @@ def _split(spec: str) -> list[str]:
     return parts
 
 
-def rows(columns: Sequence[CustomColumn], objects: Sequence[Any]) -> list[list[str]]:
+def rows(columns: Sequence[CustomColumn], objects: Sequence[object]) -> list[list[str]]:
     """Return the rows of the table.
 
     Raises:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 
@@ -15,6 +15,9 @@ from steer.columns import cells, registry
 from steer.errors import FAILED, CommandError
 from steer.output import printers
 from steer.output.formats import OutputFormat
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 
 @dataclass(frozen=True)
@@ -53,7 +56,7 @@ class TableOptions:
             chosen.append(cells.Column("LABELS", lambda obj, _: cells.pairs(obj.metadata.labels)))
         return chosen
 
-    def ordered(self, kind: kinds.Kind, objects: Sequence[Any]) -> list[Any]:
+    def ordered(self, kind: kinds.Kind, objects: Sequence[Message]) -> list[Any]:
         """Return the objects in display order."""
         if not self.sort_by:
             return registry.order(kind, list(objects))
@@ -79,7 +82,7 @@ class TableOptions:
         for words in found:
             print(f"warning: {words}", file=sys.stderr)
 
-    def sorted(self, objects: Sequence[Any]) -> list[Any]:
+    def sorted(self, objects: Sequence[Message]) -> list[Any]:
         """Sort objects by the `--sort-by` path.
 
         Raises:
@@ -114,7 +117,7 @@ def tables(groups: Sequence[tuple[kinds.Kind, Sequence[Any]]], style: TableOptio
     return "\n\n".join(shown)
 
 
-def write(objects: Sequence[Any], style: TableOptions, *, as_list: bool) -> None:
+def write(objects: Sequence[Message], style: TableOptions, *, as_list: bool) -> None:
     """Print objects in a format other than a table.
 
     Raises:
@@ -131,7 +134,7 @@ def write(objects: Sequence[Any], style: TableOptions, *, as_list: bool) -> None
     write_data(data, style, as_list=as_list)
 
 
-def write_data(data: Sequence[Any], style: TableOptions, *, as_list: bool) -> None:
+def write_data(data: Sequence[object], style: TableOptions, *, as_list: bool) -> None:
     """Print plain data in a format other than a table or names.
 
     Raises:

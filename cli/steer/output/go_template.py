@@ -243,7 +243,7 @@ def _unquoted(text: str) -> str:
         raise GoTemplateError(f"{text} is not a string: {error}") from error
 
 
-def render(nodes: Sequence[Node], data: Any, *, allow_missing_keys: bool = True) -> str:
+def render(nodes: Sequence[Node], data: object, *, allow_missing_keys: bool = True) -> str:
     """Apply a template to plain data.
 
     Raises:
@@ -331,11 +331,11 @@ def _called(node: Any, dot: Any, variables: Mapping[str, Any], passed: tuple[Any
         raise GoTemplateError(f"{node.name}: {error}") from error
 
 
-def _is_true(value: Any) -> bool:
+def _is_true(value: object) -> bool:
     return bool(value)
 
 
-def _text(value: Any) -> str:
+def _text(value: object) -> str:
     """Format a value as Go prints it."""
     if value is None:
         return "<no value>"

@@ -114,7 +114,7 @@ class JsonPath:
 
     parts: tuple[Part, ...]
 
-    def render(self, data: Any) -> str:
+    def render(self, data: object) -> str:
         """Apply the template to plain data.
 
         Raises:
@@ -122,7 +122,7 @@ class JsonPath:
         """
         return "".join(" ".join(map(show, found)) for found in _run(self.parts, data))
 
-    def results(self, data: Any) -> list[list[Any]]:
+    def results(self, data: object) -> list[list[Any]]:
         """Return the results of each expression.
 
         Raises:
@@ -130,7 +130,7 @@ class JsonPath:
         """
         return list(_run(self.parts, data))
 
-    def find(self, data: Any) -> list[Any]:
+    def find(self, data: object) -> list[Any]:
         """Return the results of all expressions together.
 
         Raises:
@@ -353,7 +353,7 @@ def _unescaped(text: str) -> str:
 # --- finding --------------------------------------------------------------------------------------------------------
 
 
-def _run(parts: tuple[Part, ...], data: Any) -> Iterator[list[Any]]:
+def _run(parts: tuple[Part, ...], data: object) -> Iterator[list[Any]]:
     for part in parts:
         if isinstance(part, Range):
             for value in walk(part.over, [data]):
@@ -362,7 +362,7 @@ def _run(parts: tuple[Part, ...], data: Any) -> Iterator[list[Any]]:
             yield walk(part, [data])
 
 
-def require_keys(parts: tuple[Part, ...], data: Any) -> None:
+def require_keys(parts: tuple[Part, ...], data: object) -> None:
     """Check that the data has every field that a template names.
 
     Raises:
@@ -411,17 +411,17 @@ def _take(step: Step, values: list[Any]) -> list[Any]:
             return [found for value in values for found in _filtered(step, value)]
 
 
-def _keyed(value: Any, name: str, path: Steps) -> list[Any]:
+def _keyed(value: object, name: str, path: Steps) -> list[Any]:
     return [value[name]] if isinstance(value, Mapping) and name in value else walk(path, [value])
 
 
-def _inside(value: Any) -> list[Any]:
+def _inside(value: object) -> list[Any]:
     if isinstance(value, Mapping):
         return list(value.values())
     return list(value) if isinstance(value, list) else []
 
 
-def _deep(value: Any) -> Iterator[Any]:
+def _deep(value: object) -> Iterator[Any]:
     inside = _inside(value)
     if inside:
         yield value
@@ -429,13 +429,13 @@ def _deep(value: Any) -> Iterator[Any]:
             yield from _deep(inner)
 
 
-def _list(value: Any) -> list[Any]:
+def _list(value: object) -> list[Any]:
     if not isinstance(value, list):
         raise JsonPathError(f"{show(value)[:60]} is not a list")
     return value
 
 
-def _slice(step: Slice, value: Any) -> list[Any]:
+def _slice(step: Slice, value: object) -> list[Any]:
     items = _list(value)
     count = len(items)
     start = step.start or 0
@@ -454,7 +454,7 @@ def _slice(step: Slice, value: Any) -> list[Any]:
     return items[start : stop : step.step or 1]
 
 
-def _filtered(step: Filter, value: Any) -> Iterator[Any]:
+def _filtered(step: Filter, value: object) -> Iterator[Any]:
     for item in _list(value):
         left = walk(step.left, [item])
         if not step.operator:
@@ -480,7 +480,7 @@ _COMPARE: dict[str, Callable[[Any, Any], bool]] = {
 }
 
 
-def _sort_of(value: Any) -> str:
+def _sort_of(value: object) -> str:
     if isinstance(value, bool):
         return "a boolean"
     if isinstance(value, (int, float)):
@@ -506,7 +506,7 @@ def _holds(left: Any, operator: str, right: Any) -> bool:
     return _COMPARE[operator](left, right)
 
 
-def show(value: Any) -> str:
+def show(value: object) -> str:
     """Format a value as text."""
     if isinstance(value, str):
         return value

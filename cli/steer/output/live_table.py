@@ -6,8 +6,9 @@ import asyncio
 import json
 import shutil
 import sys
+from collections.abc import AsyncIterator
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman.client import ADDED, BOOKMARK, DELETED, Api
 
@@ -16,13 +17,17 @@ from steer.output import get_view, printers
 from steer.output.get_view import TableOptions
 from steer.wait.resuming_watch import watch_resuming
 
+if TYPE_CHECKING:
+    from steersman.kinds import Kind
+    from steersman.resource import WatchEvent
+
 # Minimum delay between redraws, and maximum, so that ages stay current.
 REDRAW_S, AGE_S = 0.1, 1.0
 NAMES = {ADDED: "ADDED", DELETED: "DELETED"}
 
 
 async def watch(
-    api: Api, kind: Any, style: TableOptions, *, only_changes: bool, with_events: bool, selection: dict[str, Any]
+    api: Api, kind: Kind, style: TableOptions, *, only_changes: bool, with_events: bool, selection: dict[str, Any]
 ) -> None:
     """Print the objects of a kind and their changes until interrupted.
 
@@ -63,7 +68,9 @@ def _document(event: Any, style: TableOptions, *, with_events: bool) -> None:
         get_view.write_data([data], style, as_list=False)
 
 
-async def _lines(events: Any, kind: Any, style: TableOptions, *, started: bool, with_events: bool) -> None:
+async def _lines(
+    events: AsyncIterator[WatchEvent[Any]], kind: Kind, style: TableOptions, *, started: bool, with_events: bool
+) -> None:
     """Print a line per object and change; column widths grow with the widest cell so far."""
     chosen = style.columns_of(kind)
     if with_events:
@@ -83,7 +90,7 @@ async def _lines(events: Any, kind: Any, style: TableOptions, *, started: bool, 
     if started:
         print_rows([])
     async for event in events:
-        if event.type == BOOKMARK:
+        if event.object is None:
             if event.initial_state_end and not started:
                 started = True
                 print_rows(sorted(pending))
@@ -106,7 +113,7 @@ class LiveTable:
     A deleted object stays for one more redraw, marked as deleted.
     """
 
-    def __init__(self, kind: Any, style: TableOptions) -> None:
+    def __init__(self, kind: Kind, style: TableOptions) -> None:
         self._kind = kind
         self._style = style
         self._columns = style.columns_of(kind)
@@ -167,7 +174,7 @@ def _cut(line: str, width: int) -> str:
     return found + ("\x1b[0m" if "\x1b" in found else "")
 
 
-async def _live(events: Any, kind: Any, style: TableOptions) -> None:
+async def _live(events: AsyncIterator[WatchEvent[Any]], kind: Kind, style: TableOptions) -> None:
     """Redraw the table on changes and as ages grow."""
     shown = LiveTable(kind, style)
     begun = False
@@ -184,7 +191,7 @@ async def _live(events: Any, kind: Any, style: TableOptions) -> None:
                 changed.set()
 
     reading = asyncio.create_task(read())
-    waiting: asyncio.Task[Any] | None = None
+    waiting: asyncio.Task[bool] | None = None
     try:
         while not reading.done():
             waiting = asyncio.create_task(changed.wait())

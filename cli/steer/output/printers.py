@@ -6,11 +6,14 @@ import re
 import sys
 import unicodedata
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 
 from steer.output import color
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 # Control characters could move the cursor of a terminal, and event messages and labels are untrusted.
 _CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f]")
@@ -69,7 +72,7 @@ def format_table(headings: Sequence[str], rows: Sequence[Sequence[str]], *, head
     return "\n".join(format_rows(headings, rows, head=head))
 
 
-def to_data(obj: Any, *, managed: bool = False) -> dict[str, Any]:
+def to_data(obj: Message, *, managed: bool = False) -> dict[str, Any]:
     """Convert an object to plain data, without managedFields unless `managed` is set."""
     from steersman.messages import codec
 
@@ -86,12 +89,12 @@ def full_name(obj: Any) -> str:
     return f"{kind.singular}{group}/{obj.metadata.name}"
 
 
-def to_list(data: Sequence[Any]) -> dict[str, Any]:
+def to_list(data: Sequence[object]) -> dict[str, Any]:
     """Wrap plain data of objects in a List."""
     return {"apiVersion": "v1", "kind": "List", "metadata": {}, "items": list(data)}
 
 
-def format_data(data: Any, fmt: str) -> str:
+def format_data(data: object, fmt: str) -> str:
     """Format plain data as YAML or JSON."""
     if fmt == "json":
         import json

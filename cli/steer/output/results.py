@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steer.errors import USAGE, CommandError, describe_error, print_error
 from steer.flags import output_flags
 from steer.output import printers
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 _RUNS = {"none": "", "client": " (dry run)", "server": " (server dry run)"}
 
@@ -28,9 +31,9 @@ class Results:
     def __init__(self, fmt: str | None = None, dry_run: str = "none") -> None:
         self._fmt = fmt or None
         self._suffix = _RUNS[dry_run]
-        self._objects: list[Any] = []
+        self._objects: list[Message] = []
 
-    def show(self, obj: Any, verb: str) -> None:
+    def show(self, obj: Message, verb: str) -> None:
         """Print what was done to an object: "deployment.apps/web scaled"."""
         if self._fmt is None:
             printers.write(f"{printers.full_name(obj)} {verb}{self._suffix}")
@@ -46,7 +49,7 @@ class Results:
             self._objects = []
 
 
-def print_objects(objects: Sequence[Any], fmt: str, *, as_list: bool) -> None:
+def print_objects(objects: Sequence[Message], fmt: str, *, as_list: bool) -> None:
     """Print objects in a format of `result_option`."""
     from steer.output import get_view
 
@@ -54,7 +57,7 @@ def print_objects(objects: Sequence[Any], fmt: str, *, as_list: bool) -> None:
     get_view.write(objects, style, as_list=as_list)
 
 
-def print_data(data: Any, fmt: str) -> None:
+def print_data(data: Mapping[str, object], fmt: str) -> None:
     """Print the plain data of a review or a request in a format of `result_option`."""
     from steer.output import get_view
 

@@ -8,12 +8,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.messages import codec, exact_values
 
 from steer.selection.suggestions import did_you_mean
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 _SNAKE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 _SIMPLE = {
@@ -52,7 +55,7 @@ def _docs() -> dict[str, Any]:
     return loaded
 
 
-def _texts_of(descriptor: Any) -> tuple[str, dict[str, str]]:
+def _texts_of(descriptor: Descriptor) -> tuple[str, dict[str, str]]:
     """Return the description of a message, and those of its fields by name."""
     from steersman.custom_resources import documentation as of_custom_kinds
 
@@ -118,14 +121,14 @@ def all_fields(kind: kinds.Kind) -> list[Field]:
     return [*_OF_EVERY, *fields_of(kind.message.DESCRIPTOR)]
 
 
-def _inside(field: Any) -> Any:
+def _inside(field: FieldDescriptor) -> Descriptor | None:
     if codec.is_map(field):
         return _inside(codec.value_of_map(field))
     message = field.message_type
     return None if message is None or message.full_name in _SIMPLE else message
 
 
-def _type_of(field: Any) -> str:
+def _type_of(field: FieldDescriptor) -> str:
     if codec.is_map(field):
         return f"map[string]{_type_of(codec.value_of_map(field))}"
     message = field.message_type
@@ -143,7 +146,7 @@ def _type_of(field: Any) -> str:
     return f"[]{name}" if field.is_repeated else name
 
 
-def _in_names_of_manifests(text: str, descriptor: Any) -> str:
+def _in_names_of_manifests(text: str, descriptor: Descriptor) -> str:
     """Replace proto field names in a comment by the names used in manifests."""
 
     def one(match: re.Match[str]) -> str:

@@ -19,7 +19,7 @@ class SortError(ValueError):
     """The objects cannot be sorted by this path."""
 
 
-def sort_by_path(path: str, items: Sequence[T], data: Sequence[Any]) -> list[T]:
+def sort_by_path(path: str, items: Sequence[T], data: Sequence[object]) -> list[T]:
     """Sort items by the value that a JSONPath finds in the plain data of each.
 
     Numbers and quantities (500m, 2Gi) sort by size, strings naturally (2 before 10), missing values first. The sort is

@@ -6,12 +6,15 @@ As in kubectl, an unknown field yields nothing; these checks provide the warning
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 
 from steer.output import jsonpath, schema
 from steer.selection.suggestions import did_you_mean
+
+if TYPE_CHECKING:
+    pass
 
 # Fields of every object and of every list that are not in their messages.
 _OF_ALL = frozenset({"apiVersion", "kind"})

@@ -32,7 +32,7 @@ class Input:
     all_namespaces: bool = False
 
 
-def build_requests(api: Api, method: Method, given: Input) -> list[Any]:
+def build_requests(api: Api, method: Method, given: Input) -> list[Message]:
     """Return the requests of a method: one for each object in the manifests, or a single one.
 
     A method that writes objects reads manifests from standard input if neither data nor files are given.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from contextlib import aclosing, suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import is_ready
 
@@ -16,6 +16,7 @@ from steer.selection.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from steersman.client import Api
+    from steersman.core.v1 import Pod
 
 # This annotation names the container to use when none is given.
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
@@ -27,7 +28,7 @@ def print_note(text: str) -> None:
         print(text, file=sys.stderr, flush=True)
 
 
-async def find_pods(api: Api, what: str) -> list[Any]:
+async def find_pods(api: Api, what: str) -> list[Pod]:
     """Return the pod with this name, or the pods selected by KIND/NAME, ready ones first.
 
     Raises:
@@ -41,7 +42,7 @@ async def find_pods(api: Api, what: str) -> list[Any]:
     if not name:
         raise CommandError(f"{what!r} is not KIND/NAME")
     target = session.parse_one_name([what])
-    obj: Any = await api.resource(target.kind).get(target.name or "", namespace=api.namespace)
+    obj = await api.resource(target.kind).get(target.name or "", namespace=api.namespace)
     if target.kind.kind == "Pod":
         return [obj]
     selector = _selector_of(obj)
@@ -55,7 +56,7 @@ async def find_pods(api: Api, what: str) -> list[Any]:
     return sorted(pods, key=_rank)
 
 
-async def _first_pod(api: Api, selector: str, timeout_s: float) -> list[Any]:
+async def _first_pod(api: Api, selector: str, timeout_s: float) -> list[Pod]:
     """Wait for a running pod that matches; return none after the timeout."""
     with suppress(TimeoutError):
         watch = api.pods.watch(namespace=api.namespace, label_selector=selector, field_selector="status.phase=Running")
@@ -66,7 +67,7 @@ async def _first_pod(api: Api, selector: str, timeout_s: float) -> list[Any]:
     return []
 
 
-def _selector_of(obj: Any) -> str | None:
+def _selector_of(obj: object) -> str | None:
     """Return the selector of an object as text; None if it selects nothing."""
     from steersman.rules import selectors
 
@@ -77,7 +78,7 @@ def _selector_of(obj: Any) -> str | None:
     return str(found) or None
 
 
-def _rank(pod: Any) -> tuple[bool, bool, bool, int, str]:
+def _rank(pod: Pod) -> tuple[bool, bool, bool, int, str]:
     """Sort key: scheduled, running, ready and newest pods first."""
     ready = is_ready(pod)
     return (
@@ -89,7 +90,7 @@ def _rank(pod: Any) -> tuple[bool, bool, bool, int, str]:
     )
 
 
-async def find_pod(api: Api, what: str) -> Any:
+async def find_pod(api: Api, what: str) -> Pod:
     """Return one pod; if several match, the first by `_rank`, with a note to the user.
 
     Raises:
@@ -101,14 +102,14 @@ async def find_pod(api: Api, what: str) -> Any:
     return pods[0]
 
 
-def container_names(pod: Any) -> list[str]:
+def container_names(pod: Pod) -> list[str]:
     """Return the names of all containers: regular, then init, then ephemeral ones."""
     spec = pod.spec
-    ephemeral = [each.ephemeral_container_common for each in spec.ephemeral_containers]
-    return [each.name for each in (*spec.containers, *spec.init_containers, *ephemeral)]
+    ephemeral = [each.ephemeral_container_common.name for each in spec.ephemeral_containers]
+    return [each.name for each in (*spec.containers, *spec.init_containers)] + ephemeral
 
 
-def choose_container(pod: Any, wanted: str) -> str:
+def choose_container(pod: Pod, wanted: str) -> str:
     """Return the container to use: `wanted`, the annotated default, or the first one with a note to the user.
 
     Raises:

@@ -21,6 +21,8 @@ from steer.output.results import ErrorCollector, print_note
 if TYPE_CHECKING:
     from steersman.manifests.files import Manifest, ManifestReading
 
+    from steer.objects import Object
+
 F = TypeVar("F", bound=Callable[..., Any])
 
 
@@ -194,7 +196,7 @@ def _drop_unknown_fields(found: ManifestReading, filenames: Sequence[str]) -> No
     found.manifests.sort(key=position)
 
 
-def _namespace_of(api: Api, kind: kinds.Kind, obj: Any, place: str) -> str:
+def _namespace_of(api: Api, kind: kinds.Kind, obj: Object, place: str) -> str:
     if not kind.namespaced:
         return ""
     given = requested_namespace()

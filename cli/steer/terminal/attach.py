@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.client import DELETED, Api
 
 from steer.errors import CommandError
 from steer.output.progress import ProgressLine
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ContainerStatus, Pod
 
 # Waiting reasons that do not resolve without a change to the pod.
 HOPELESS = frozenset({"InvalidImageName", "ErrImageNeverPull", "CreateContainerConfigError", "ImageInspectError"})
@@ -18,7 +21,7 @@ HOPELESS = frozenset({"InvalidImageName", "ErrImageNeverPull", "CreateContainerC
 ENDED_S = 5.0
 
 
-def status_of(pod: Any, container: str) -> Any:
+def status_of(pod: Pod, container: str) -> ContainerStatus | None:
     """Return the status of a container of any type; None if it has none yet."""
     status = pod.status
     for group in (status.container_statuses, status.ephemeral_container_statuses, status.init_container_statuses):
@@ -28,7 +31,7 @@ def status_of(pod: Any, container: str) -> Any:
     return None
 
 
-def waits_for(pod: Any, container: str) -> str:
+def waits_for(pod: Pod, container: str) -> str:
     """Describe why a container is not running yet."""
     found = status_of(pod, container)
     if found is not None and found.state.HasField("waiting"):
@@ -40,7 +43,7 @@ def waits_for(pod: Any, container: str) -> str:
     return str(pod.status.message or pod.status.phase or "waiting for its node")
 
 
-async def wait_started(api: Api, namespace: str, name: str, container: str, timeout_s: float) -> Any:
+async def wait_started(api: Api, namespace: str, name: str, container: str, timeout_s: float) -> Pod:
     """Wait until a container runs or has run; return the pod.
 
     Raises:
@@ -71,7 +74,7 @@ async def wait_started(api: Api, namespace: str, name: str, container: str, time
     raise AssertionError("a watch ends only by an error")
 
 
-async def attach_terminal(api: Api, pod: Any, container: str, *, stdin: bool, tty: bool) -> None:
+async def attach_terminal(api: Api, pod: Pod, container: str, *, stdin: bool, tty: bool) -> None:
     """Connect the terminal to a container until it exits.
 
     Without stdin, the log is followed instead, which includes output from before the connection.
@@ -83,7 +86,8 @@ async def attach_terminal(api: Api, pod: Any, container: str, *, stdin: bool, tt
     from steer.terminal.session import raw_terminal, run_session
 
     metadata = pod.metadata
-    running = status_of(pod, container).state.HasField("running")
+    status = status_of(pod, container)
+    running = status is not None and status.state.HasField("running")
     if not stdin or not running:
         request = PodLogsRequest(namespace=metadata.namespace, name=metadata.name, container=container, follow=running)
         async for piece in api.pods.rpc.logs(request):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from steersman.dashboard.v1 import TableRequest
 from steersman.kinds import Kind
@@ -141,6 +141,6 @@ class Question(ModalScreen[bool]):
             yield Static(self._text, markup=False)
             yield Static("y: yes    n: no")
 
-    def action_answer(self, answer: Any) -> None:
+    def action_answer(self, answer: object) -> None:
         """End with the answer."""
         self.dismiss(bool(answer))

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import UTC, datetime
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from rich.segment import Segment
 from rich.style import Style
@@ -105,7 +106,7 @@ class ResourceTable(ScrollView, can_focus=True):
     def _text(row: TableRow) -> str:
         return " ".join((row.namespace, *row.cells)).lower()
 
-    def _columns(self, cells: Any, first: str) -> list[str]:
+    def _columns(self, cells: Iterable[str], first: str) -> list[str]:
         return [first, *cells] if self._with_namespace else list(cells)
 
     def _cells(self, row: TableRow) -> list[str]:

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import errors
 from steersman._base.retry import Backoff
 from steersman.client import BOOKMARK
 
+if TYPE_CHECKING:
+    from steersman.resource import ResourceClient, WatchEvent
+
 # Time without an apiserver after which the watch fails.
 PATIENCE_S = 60.0
 
 
-async def watch_resuming(client: Any, **selection: Any) -> AsyncIterator[Any]:
+async def watch_resuming(client: ResourceClient[Any], **selection: Any) -> AsyncIterator[WatchEvent[Any]]:
     """Yield watch events. After the first bookmark, a broken connection is resumed without losing events.
 
     If the apiserver has compacted the revision, the watch starts over with the current objects.

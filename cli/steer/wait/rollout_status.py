@@ -5,11 +5,16 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from steersman.rules.workloads.revisions import REVISION
 
 from steer.errors import CommandError
+
+if TYPE_CHECKING:
+    from steersman.apps.v1 import DaemonSet, Deployment, StatefulSet
+
+    from steer.objects import Object
 
 CAUSE = "kubernetes.io/change-cause"
 HASH_LABEL = "pod-template-hash"
@@ -45,10 +50,12 @@ def progress(obj: Any, name: str) -> RolloutStatus:
         )
     if obj.status.observed_generation < obj.metadata.generation:
         return RolloutStatus(f"{name}: waiting for the spec update to be observed", done=False)
-    return {"Deployment": _deployment, "DaemonSet": _daemon_set, "StatefulSet": _stateful_set}[kind](obj, name)
+    if kind == "Deployment":
+        return _deployment(obj, name)
+    return _daemon_set(obj, name) if kind == "DaemonSet" else _stateful_set(obj, name)
 
 
-def _deployment(obj: Any, name: str) -> RolloutStatus:
+def _deployment(obj: Deployment, name: str) -> RolloutStatus:
     spec, status = obj.spec, obj.status
     for condition in status.conditions:
         if condition.type == "Progressing" and condition.reason == "ProgressDeadlineExceeded":
@@ -67,11 +74,11 @@ def _deployment(obj: Any, name: str) -> RolloutStatus:
     return RolloutStatus(f"{name} successfully rolled out", done=True)
 
 
-def _why(obj: Any) -> str:
+def _why(obj: Deployment) -> str:
     return next((c.message for c in obj.status.conditions if c.type == "ReplicaFailure" and c.status == "True"), "")
 
 
-def _daemon_set(obj: Any, name: str) -> RolloutStatus:
+def _daemon_set(obj: DaemonSet, name: str) -> RolloutStatus:
     status = obj.status
     wanted = status.desired_number_scheduled
     if status.updated_number_scheduled < wanted:
@@ -83,7 +90,7 @@ def _daemon_set(obj: Any, name: str) -> RolloutStatus:
     return RolloutStatus(f"{name} successfully rolled out", done=True)
 
 
-def _stateful_set(obj: Any, name: str) -> RolloutStatus:
+def _stateful_set(obj: StatefulSet, name: str) -> RolloutStatus:
     spec, status = obj.spec, obj.status
     if status.ready_replicas < spec.replicas:
         return RolloutStatus(f"{name}: {status.ready_replicas} of {spec.replicas} pods are ready", done=False)
@@ -137,7 +144,7 @@ class Revision:
         return template
 
 
-def revisions_of(owner: Any, sources: Sequence[Any]) -> list[Revision]:
+def revisions_of(owner: Object, sources: Sequence[Any]) -> list[Revision]:
     """Return the revisions of a workload, oldest first, from the ReplicaSets or ControllerRevisions it owns."""
     found = []
     for source in sources:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import until
 from steersman.until import Until
 
 from steer.errors import USAGE, CommandError
 from steer.output import jsonpath, printers
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 DELETE, CREATE = "delete", "create"
 
@@ -51,7 +54,7 @@ def _of_path(text: str) -> Until:
         raise CommandError(f"--for jsonpath={text}: missing value after '='", USAGE)
     wanted = wanted.strip("'\"")
 
-    def holds(obj: Any) -> bool:
+    def holds(obj: Message | None) -> bool:
         if obj is None:
             return False
         try:

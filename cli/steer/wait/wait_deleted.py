@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.client import DELETED, Api, ResourceClient
@@ -14,18 +14,21 @@ from steer.errors import CommandError
 from steer.output import printers
 from steer.output.progress import ProgressLine
 
+if TYPE_CHECKING:
+    from steer.objects import Object
+
 PAUSE_S = 0.5
 
 
 class _Group:
     """Objects of one kind and namespace, followed by one watch."""
 
-    def __init__(self, client: ResourceClient[Any], namespace: str, objects: Sequence[Any]) -> None:
+    def __init__(self, client: ResourceClient[Any], namespace: str, objects: Sequence[Object]) -> None:
         self._client = client
         self._namespace = namespace
         self._left = {obj.metadata.name: obj for obj in objects}
 
-    async def run(self, on_deleted: Callable[[Any], None]) -> None:
+    async def run(self, on_deleted: Callable[[Object], None]) -> None:
         """Return when all objects are deleted or replaced; restart the watch if it breaks."""
         from steersman import errors
 
@@ -35,7 +38,7 @@ class _Group:
             except (errors.Unavailable, errors.Expired, errors.Exhausted):
                 await asyncio.sleep(PAUSE_S)
 
-    async def _watch(self, on_deleted: Callable[[Any], None]) -> None:
+    async def _watch(self, on_deleted: Callable[[Object], None]) -> None:
         there: set[str] = set()
         only = next(iter(self._left)) if len(self._left) == 1 else ""
         async for event in self._client.watch(namespace=self._namespace, name=only):
@@ -54,7 +57,7 @@ class _Group:
             if not self._left:
                 return
 
-    def _take(self, name: str, on_deleted: Callable[[Any], None]) -> None:
+    def _take(self, name: str, on_deleted: Callable[[Object], None]) -> None:
         on_deleted(self._left.pop(name))
 
 
@@ -88,7 +91,7 @@ async def wait_deleted(
         if left:
             progress.show(f"waiting for deletion of {len(left)}: {', '.join(map(name, left.values()))}")
 
-    def report(obj: Any) -> None:
+    def report(obj: Object) -> None:
         del left[id(obj)]
         progress.clear()
         on_deleted(obj)
@@ -108,7 +111,7 @@ async def wait_deleted(
     return list(left.values())
 
 
-async def require_deleted(api: Api, objects: Sequence[Any], timeout_s: float) -> None:
+async def require_deleted(api: Api, objects: Sequence[Object], timeout_s: float) -> None:
     """Wait until objects are deleted; 0 means no limit.
 
     Raises:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import quantity
 from steersman.rules.conditions import condition
@@ -13,6 +13,9 @@ from steersman.rules.workloads.autoscaling import name_of, part_of
 from steer.columns.workloads import figure
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, one_line
 from steer.why.workload import CHECK_CONTROLLERS
+
+if TYPE_CHECKING:
+    from steersman.autoscaling.v2 import HorizontalPodAutoscaler, MetricTarget, MetricValueStatus
 
 _ADVICE = {
     "FailedGetScale": "correct spec.scaleTargetRef: it names a Deployment, StatefulSet or another kind with replicas",
@@ -24,7 +27,7 @@ _ADVICE = {
 }
 
 
-def diagnose_autoscaler(facts: Facts) -> Explanation:
+def diagnose_autoscaler(facts: Facts[HorizontalPodAutoscaler]) -> Explanation:
     """Diagnose an autoscaler: the calculation of its replicas, and their limits."""
     obj = facts.obj
     name = f"hpa/{obj.metadata.name}"
@@ -39,7 +42,7 @@ def diagnose_autoscaler(facts: Facts) -> Explanation:
     )
 
 
-def _metrics(obj: Any) -> Iterator[Finding]:
+def _metrics(obj: HorizontalPodAutoscaler) -> Iterator[Finding]:
     """Report the value, target and ratio of each metric."""
     for metric, measured in zip(obj.spec.metrics, obj.status.current_metrics, strict=False):
         target, current = part_of(metric).target, part_of(measured, metric.type).current
@@ -49,7 +52,7 @@ def _metrics(obj: Any) -> Iterator[Finding]:
             yield Finding(text, good=True)
 
 
-def _ratio(target: Any, current: Any) -> Fraction | None:
+def _ratio(target: MetricTarget, current: MetricValueStatus) -> Fraction | None:
     """Return the ratio of a measured value to its target; None without a value."""
     if target.HasField("average_utilization"):
         return Fraction(current.average_utilization, target.average_utilization) if current.ByteSize() else None
@@ -61,7 +64,7 @@ def _ratio(target: Any, current: Any) -> Fraction | None:
     )
 
 
-def _conditions(obj: Any) -> Iterator[Finding]:
+def _conditions(obj: HorizontalPodAutoscaler) -> Iterator[Finding]:
     """Report the recommendation, and what delayed, limited or prevented it."""
     for type_, good_value in (("ScalingActive", "True"), ("AbleToScale", "True"), ("ScalingLimited", "False")):
         found = condition(obj, type_)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import condition
 from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, SELECTED_NODE, claims_in
@@ -11,10 +11,13 @@ from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, SELECTED_N
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, format_event, join_names, newest
 from steer.why.lost_nodes import stranded_volumes
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import PersistentVolumeClaim, Pod
+
 _IN_TREE = "kubernetes.io/"
 
 
-def diagnose_claim(facts: Facts) -> Explanation:
+def diagnose_claim(facts: Facts[PersistentVolumeClaim]) -> Explanation:
     """Diagnose a PersistentVolumeClaim."""
     claim = facts.obj
     name = f"pvc/{claim.metadata.name}"
@@ -47,12 +50,12 @@ def diagnose_claim(facts: Facts) -> Explanation:
     return diagnose(facts, name, f"is {phase}", findings, good=False)
 
 
-def _details(facts: Facts, *reasons: str) -> tuple[str, ...]:
+def _details(facts: Facts[PersistentVolumeClaim], *reasons: str) -> tuple[str, ...]:
     event = newest(facts.events, *reasons)
     return (format_event(event, facts.now),) if event is not None else ()
 
 
-def _growth(facts: Facts, users: Sequence[str]) -> Finding | None:
+def _growth(facts: Facts[PersistentVolumeClaim], users: Sequence[str]) -> Finding | None:
     """Explain why a bound claim is smaller than requested."""
     claim = facts.obj
     wanted = claim.spec.resources.requests["storage"].value if "storage" in claim.spec.resources.requests else ""
@@ -71,7 +74,7 @@ def _growth(facts: Facts, users: Sequence[str]) -> Finding | None:
     return None
 
 
-def _unbound(facts: Facts, users: Sequence[Any]) -> Finding:
+def _unbound(facts: Facts[PersistentVolumeClaim], users: Sequence[Pod]) -> Finding:
     """Explain why a claim has no volume."""
     claim, class_name = facts.obj, facts.obj.spec.storage_class_name
     details = _details(facts, "ProvisioningFailed", "FailedBinding", "ExternalProvisioning", "WaitForFirstConsumer")

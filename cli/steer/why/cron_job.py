@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steer.why.facts import Explanation, Facts, Finding, ago, deletion, diagnose, format_event, join_names, newest
 
+if TYPE_CHECKING:
+    from steersman.batch.v1 import CronJob
 
-def diagnose_cron_job(facts: Facts) -> Explanation:
+
+def diagnose_cron_job(facts: Facts[CronJob]) -> Explanation:
     """Diagnose a CronJob: its schedule and its recent jobs."""
     obj = facts.obj
     name = f"cronjob/{obj.metadata.name}"

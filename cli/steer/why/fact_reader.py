@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from steersman import errors, kinds
 from steersman.client import Api
@@ -23,6 +23,13 @@ from steer.why.gateway import GROUP as GATEWAYS
 from steer.why.kube_api_state import is_kube_api_enabled
 from steer.why.registry import WORKLOADS
 
+if TYPE_CHECKING:
+    from grpc.aio import Channel
+    from steersman.core.v1 import PersistentVolumeClaim, Pod, PodSpec, Service, VolumeSource
+    from steersman.networking.v1 import Ingress
+
+    from steer.objects import Object, PodController
+
 EXPLAIN = "/steersman.scheduler.v1.Scheduler/Explain"
 # The scheduler's verdict is optional, so do not wait long for it.
 SCHEDULER_S = 3.0
@@ -32,7 +39,7 @@ _MISSING = "does not exist"
 T = TypeVar("T")
 
 
-async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler: Any = None) -> Facts:
+async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler: Channel | None = None) -> Facts[Any]:
     """Return the facts about an object; what the user may not read is listed in `unreadable`.
 
     Args:
@@ -117,14 +124,14 @@ async def explain_deleted_pod(api: Api, name: str, now: datetime) -> Explanation
     is_gone = False
     with suppress(errors.Forbidden, kinds.UnknownKindError):
         try:
-            found: Any = await api.resource(kinds.by_name(owner.kind)).get(owner.name, namespace=api.namespace)
+            found = await api.resource(kinds.by_name(owner.kind)).get(owner.name, namespace=api.namespace)
             is_gone = found.metadata.uid != owner.uid or is_terminating(found)
         except errors.NotFound:
             is_gone = True
     return diagnose_deleted_pod(name, events, await events_of(owner.kind, owner.name), now, is_owner_gone=is_gone)
 
 
-async def _blocked(api: Api, kind: kinds.Kind, obj: Any) -> str:
+async def _blocked(api: Api, kind: kinds.Kind, obj: Object) -> str:
     """Return why webhooks and policies reject any change of an object, by a dry run of an empty one."""
     try:
         await api.resource(kind).patch(obj.metadata.name, b"{}", namespace=obj.metadata.namespace, dry_run=True)
@@ -135,13 +142,13 @@ async def _blocked(api: Api, kind: kinds.Kind, obj: Any) -> str:
     return ""
 
 
-async def _of_pod(reader: _Reader, facts: Facts, namespace: str, scheduler: Any) -> Facts:
+async def _of_pod(reader: _Reader, facts: Facts[Pod], namespace: str, scheduler: Channel | None) -> Facts[Pod]:
     api, pod = reader.api, facts.obj
     nodes = await reader.try_list("nodes", api.nodes.list())
     waits = not pod.spec.node_name and pod.status.phase == "Pending"
     if not waits:
         return replace(facts, nodes=nodes, missing=[one async for one in missing(api, pod)])
-    claims: dict[str, Any] = {}
+    claims: dict[str, PersistentVolumeClaim | None] = {}
     for name in claims_in(pod):
         claims[name] = await _get_or_none(api.persistentvolumeclaims.get(name, namespace=namespace))
     facts = replace(facts, nodes=nodes, pods=await reader.try_list("pods", api.pods.list()), claims=claims)
@@ -166,7 +173,7 @@ async def _of_pod(reader: _Reader, facts: Facts, namespace: str, scheduler: Any)
     )
 
 
-async def _of_workload(reader: _Reader, facts: Facts, kind: kinds.Kind, namespace: str) -> Facts:
+async def _of_workload(reader: _Reader, facts: Facts[Any], kind: kinds.Kind, namespace: str) -> Facts[Any]:
     api, obj = reader.api, facts.obj
     owned: list[Any] = []
     if kind.kind == "Deployment":
@@ -178,7 +185,7 @@ async def _of_workload(reader: _Reader, facts: Facts, kind: kinds.Kind, namespac
     events = list(facts.events)
     for each in owned:
         events += await reader.events("ReplicaSet", each)
-    of_pods: dict[str, list[Any]] = {}
+    of_pods: dict[str, list[Event]] = {}
     if any(not is_ready(pod) for pod in pods):
         for event in await reader.try_list(
             "events", api.events.list(namespace=namespace, field_selector="involvedObject.kind=Pod")
@@ -192,12 +199,12 @@ async def _of_workload(reader: _Reader, facts: Facts, kind: kinds.Kind, namespac
     )
 
 
-def _selector(obj: Any) -> str:
+def _selector(obj: PodController | Service) -> str:
     selector = obj.spec.selector
     return str(selectors.of_message(selector) if hasattr(selector, "match_labels") else selectors.of_map(selector))
 
 
-def _owned_by(obj: Any, owner: Any) -> bool:
+def _owned_by(obj: Object, owner: Object) -> bool:
     return any(reference.uid == owner.metadata.uid for reference in obj.metadata.owner_references)
 
 
@@ -208,14 +215,14 @@ class _Reader:
     api: Api
     unreadable: list[str]
 
-    async def try_list(self, what: str, reading: Awaitable[list[Any]]) -> list[Any]:
+    async def try_list(self, what: str, reading: Awaitable[list[T]]) -> list[T]:
         try:
             return await reading
         except errors.Forbidden:
             self.unreadable.append(f"{what}: not allowed to list them")
             return []
 
-    async def events(self, kind: str, obj: Any) -> list[Any]:
+    async def events(self, kind: str, obj: Object) -> list[Event]:
         """Return the events about an object, excluding those about an earlier object of the same name."""
         selector = f"involvedObject.name={obj.metadata.name},involvedObject.kind={kind}"
         found = await self.try_list(
@@ -224,14 +231,14 @@ class _Reader:
         return [e for e in found if e.involved_object.uid in ("", obj.metadata.uid) or kind == "Node"]
 
 
-async def _get_or_none(reading: Awaitable[Any]) -> Any:
+async def _get_or_none(reading: Awaitable[T]) -> T | None:
     try:
         return await reading
     except (errors.NotFound, errors.Forbidden):
         return None
 
 
-async def missing(api: Api, pod: Any) -> AsyncIterator[str]:
+async def missing(api: Api, pod: Pod) -> AsyncIterator[str]:
     """Yield the pod's references to objects that do not exist; optional references are ignored."""
     namespace = pod.metadata.namespace
     wanted: dict[tuple[str, str], set[str]] = {}
@@ -241,7 +248,7 @@ async def missing(api: Api, pod: Any) -> AsyncIterator[str]:
     if account:
         wanted[("serviceaccount", account)] = set()
     for (kind, name), keys in sorted(wanted.items()):
-        client: Any = api.resource(kinds.by_name(kind))
+        client = api.resource(kinds.by_name(kind))
         try:
             found = await client.get(name, namespace=namespace)
         except errors.NotFound:
@@ -254,7 +261,7 @@ async def missing(api: Api, pod: Any) -> AsyncIterator[str]:
             yield f"key {key!r} of {kind} {name!r}"
 
 
-def _backends_of_ingress(ingress: Any) -> Iterator[tuple[str, str]]:
+def _backends_of_ingress(ingress: Ingress) -> Iterator[tuple[str, str]]:
     """Yield name and port of the Services to which an Ingress sends requests."""
     paths = [path for rule in ingress.spec.rules for path in rule.ingress_rule_value.http.paths]
     for service in (ingress.spec.default_backend.service, *(path.backend.service for path in paths)):
@@ -294,7 +301,7 @@ async def _unavailable(reader: _Reader, namespace: str, backends: Iterator[tuple
 
 async def _missing_gateways(api: Api, route: Any) -> AsyncIterator[str]:
     """Yield the Gateways that a route refers to and that do not exist."""
-    gateways: Any = api.resource(f"gateways.{GATEWAYS}")
+    gateways = api.resource(f"gateways.{GATEWAYS}")
     for parent in codec.encode(route).get("spec", {}).get("parentRefs", []):
         if parent.get("group", GATEWAYS) == GATEWAYS and parent.get("kind", "Gateway") == "Gateway":
             namespace = parent.get("namespace") or route.metadata.namespace
@@ -306,7 +313,7 @@ async def _missing_gateways(api: Api, route: Any) -> AsyncIterator[str]:
                 continue
 
 
-def references(spec: Any) -> Iterator[tuple[str, str, str]]:
+def references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
     """Yield (kind, name, key) of the ConfigMaps, Secrets and claims that a pod requires; the key may be empty."""
     for container in [*spec.init_containers, *spec.containers]:
         for env in container.env:
@@ -318,14 +325,14 @@ def references(spec: Any) -> Iterator[tuple[str, str, str]]:
                 if name and not ref.optional:
                     yield kind, name, ref.key
         for source in container.env_from:
-            for kind, ref in (("configmap", source.config_map_ref), ("secret", source.secret_ref)):
-                if ref.local_object_reference.name and not ref.optional:
-                    yield kind, ref.local_object_reference.name, ""
+            for kind, whole in (("configmap", source.config_map_ref), ("secret", source.secret_ref)):
+                if whole.local_object_reference.name and not whole.optional:
+                    yield kind, whole.local_object_reference.name, ""
     for volume in spec.volumes:
         yield from _of_volume(volume.volume_source)
 
 
-def _of_volume(source: Any) -> Iterator[tuple[str, str, str]]:
+def _of_volume(source: VolumeSource) -> Iterator[tuple[str, str, str]]:
     with suppress(AttributeError):
         name = source.config_map.local_object_reference.name
         if name and not source.config_map.optional:

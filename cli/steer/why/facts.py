@@ -6,12 +6,20 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from steersman.clock import from_timestamp
 from steersman.core.v1 import PersistentVolume
 
 from steer.columns import cells
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Event, Node, PersistentVolumeClaim, Pod
+    from steersman.discovery.v1 import EndpointSlice
+    from steersman.messages.types import Time
+    from steersman.storage.v1 import StorageClass
+
+    from steer.objects import Object
 
 EPOCH = datetime.fromtimestamp(0, UTC)
 
@@ -64,8 +72,11 @@ class Explanation:
         }
 
 
+T_co = TypeVar("T_co", covariant=True)
+
+
 @dataclass(frozen=True)
-class Facts:
+class Facts(Generic[T_co]):
     """An object and the related objects needed to explain its state; what the user may not read is empty.
 
     Attributes:
@@ -77,7 +88,7 @@ class Facts:
         nodes: all nodes.
         owned: objects it owns, other than pods.
         missing: references to objects that do not exist: "configmap 'settings'", "key 'a' of secret 'b'".
-        claims: PersistentVolumeClaims it uses, by name.
+        claims: PersistentVolumeClaims it uses, by name; None: not found.
         classes: storage classes.
         drivers: CSI drivers that are registered on a node; None: unknown.
         endpoints: EndpointSlices of a Service.
@@ -91,20 +102,20 @@ class Facts:
         lacks_kube_api: the addon kube-api is known to be off.
     """
 
-    obj: Any
+    obj: T_co
     now: datetime
-    events: Sequence[Any] = ()
-    pods: Sequence[Any] = ()
-    cluster_pods: Sequence[Any] = ()
-    nodes: Sequence[Any] = ()
+    events: Sequence[Event] = ()
+    pods: Sequence[Pod] = ()
+    cluster_pods: Sequence[Pod] = ()
+    nodes: Sequence[Node] = ()
     owned: Sequence[Any] = ()
     missing: Sequence[str] = ()
-    claims: Mapping[str, Any] = field(default_factory=dict)
-    classes: Sequence[Any] = ()
+    claims: Mapping[str, PersistentVolumeClaim | None] = field(default_factory=dict)
+    classes: Sequence[StorageClass] = ()
     drivers: frozenset[str] | None = None
-    endpoints: Sequence[Any] = ()
+    endpoints: Sequence[EndpointSlice] = ()
     unavailable: Mapping[str, str] = field(default_factory=dict)
-    events_of_pods: Mapping[str, Sequence[Any]] = field(default_factory=dict)
+    events_of_pods: Mapping[str, Sequence[Event]] = field(default_factory=dict)
     verdicts: Mapping[str, Sequence[str]] = field(default_factory=dict)
     reasons: Sequence[tuple[int, str]] = ()
     unreadable: Sequence[str] = ()
@@ -113,12 +124,12 @@ class Facts:
     lacks_kube_api: bool = False
 
 
-def ago(moment: Any, now: datetime) -> str:
+def ago(moment: Time, now: datetime) -> str:
     """Format the age of a timestamp."""
     return cells.age(moment, now)
 
 
-def moment_of(event: Any) -> datetime:
+def moment_of(event: Event) -> datetime:
     """Return the time of an event's last occurrence."""
     for stamp in (event.last_timestamp, event.series.last_observed_time, event.event_time):
         if stamp.seconds:
@@ -126,13 +137,13 @@ def moment_of(event: Any) -> datetime:
     return from_timestamp(event.metadata.creation_timestamp) if event.metadata.creation_timestamp.seconds else EPOCH
 
 
-def newest(events: Iterable[Any], *reasons: str, containing: str = "") -> Any:
+def newest(events: Iterable[Event], *reasons: str, containing: str = "") -> Event | None:
     """Return the newest event with one of the reasons; None if there is none."""
     found = [e for e in events if e.reason in reasons and containing.lower() in e.message.lower()]
     return max(found, key=moment_of, default=None)
 
 
-def format_event(event: Any, now: datetime) -> str:
+def format_event(event: Event, now: datetime) -> str:
     """Format an event on one line: "Unhealthy 3s ago (x12): readiness probe failed"."""
     since = cells.duration(max(0, int((now - moment_of(event)).total_seconds())))
     times = f" (x{event.count})" if event.count > 1 else ""
@@ -168,7 +179,7 @@ def join_names(names: Sequence[str], limit: int = 5) -> str:
     return f"{shown} and {len(names) - limit} more" if len(names) > limit else shown
 
 
-def deletion(facts: Facts, what: str) -> Finding | None:
+def deletion(facts: Facts[Object], what: str) -> Finding | None:
     """Explain why a terminating object still exists; None if it is not being deleted."""
     metadata = facts.obj.metadata
     if not metadata.HasField("deletion_timestamp"):
@@ -201,12 +212,12 @@ _FINALIZERS = {
 RECENT_S = 3600
 
 
-def is_recent(event: Any, now: datetime) -> bool:
+def is_recent(event: Event, now: datetime) -> bool:
     """Return whether an event happened within the last hour."""
     return (now - moment_of(event)).total_seconds() < RECENT_S
 
 
-def current_warnings(facts: Facts) -> list[Any]:
+def current_warnings(facts: Facts[Object]) -> list[Event]:
     """Return the warnings of the last hour that their controller has not taken back since."""
     solved: dict[str, datetime] = {}
     for event in facts.events:
@@ -222,7 +233,7 @@ def current_warnings(facts: Facts) -> list[Any]:
     ]
 
 
-def unavailable_services(facts: Facts) -> list[Finding]:
+def unavailable_services(facts: Facts[Object]) -> list[Finding]:
     """Explain the requests that are answered by 503."""
     return [
         Finding(f"service/{name} {problem}, so its requests fail", (), (f"steer why service/{name}",))
@@ -230,7 +241,9 @@ def unavailable_services(facts: Facts) -> list[Finding]:
     ]
 
 
-def diagnose(facts: Facts, name: str, state: str, findings: Sequence[Finding | None], *, good: bool) -> Explanation:
+def diagnose(
+    facts: Facts[Object], name: str, state: str, findings: Sequence[Finding | None], *, good: bool
+) -> Explanation:
     """Build a diagnosis: problems first, unreadable facts last."""
     found = [finding for finding in findings if finding is not None]
     if facts.blocked:

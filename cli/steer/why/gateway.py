@@ -27,7 +27,7 @@ _BAD_WHEN_TRUE = ("Conflicted", "PartiallyInvalid")
 _NO_CONTROLLER = ("on the computer with the control plane: steer addons enable ingress",)
 
 
-def diagnose_gateway(facts: Facts) -> Explanation:
+def diagnose_gateway(facts: Facts[Any]) -> Explanation:
     """Diagnose a Gateway: its listeners, their certificates and routes."""
     kind = kinds.of(facts.obj)
     if kind.group != GROUP:
@@ -53,7 +53,7 @@ def diagnose_gateway(facts: Facts) -> Explanation:
     )
 
 
-def diagnose_route(facts: Facts) -> Explanation:
+def diagnose_route(facts: Facts[Any]) -> Explanation:
     """Diagnose a route: whether each of its parents accepts it, and what its rules refer to."""
     kind = kinds.of(facts.obj)
     if kind.group != GROUP:
@@ -95,5 +95,5 @@ def _problems(prefix: str, status: Mapping[str, Any]) -> Iterator[Finding]:
         yield Finding(f"{prefix}{text}")
 
 
-def _warnings(facts: Facts) -> list[Finding]:
+def _warnings(facts: Facts[Any]) -> list[Finding]:
     return [Finding(format_event(each, facts.now)) for each in current_warnings(facts)]

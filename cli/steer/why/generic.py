@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from steersman import kinds
 
 from steer.why.facts import (
@@ -21,7 +23,7 @@ from steer.why.facts import (
 _GOOD_WHEN_FALSE = ("Pressure", "Failure", "Failed", "Unavailable", "Deleting", "Dangling", "Error", "Remaining")
 
 
-def diagnose_generic(facts: Facts) -> Explanation:
+def diagnose_generic(facts: Facts[Any]) -> Explanation:
     """Diagnose any object by deletion, conditions and warnings."""
     obj = facts.obj
     kind = kinds.of(obj)

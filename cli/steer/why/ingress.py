@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steer.why.facts import Explanation, Facts, Finding, current_warnings, diagnose, one_line, unavailable_services
 
+if TYPE_CHECKING:
+    from steersman.networking.v1 import Ingress
 
-def diagnose_ingress(facts: Facts) -> Explanation:
+
+def diagnose_ingress(facts: Facts[Ingress]) -> Explanation:
     """Diagnose an Ingress by its addresses, its Services and the warnings of its controller."""
     ingress = facts.obj
     addresses = [each.ip or each.hostname for each in ingress.status.load_balancer.ingress]

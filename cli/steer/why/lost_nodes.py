@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
 
 from steersman.core.v1 import Node, Pod
 from steersman.rules.conditions import condition, is_ready
@@ -12,10 +13,13 @@ from steersman.rules.volumes.persistent_volumes import nodes_of_volume
 
 from steer.why.facts import Facts, Finding, ago, one_line
 
+if TYPE_CHECKING:
+    from steer.objects import Object
+
 _REPLACED_EARLY = ("ReplicaSet", "ReplicationController")
 
 
-def stranded_volumes(facts: Facts, claims: Iterable[str]) -> Iterator[Finding]:
+def stranded_volumes(facts: Facts[Object], claims: Iterable[str]) -> Iterator[Finding]:
     """Yield the claims whose volumes can be used only on nodes that are not ready."""
     for claim in claims:
         volume = facts.volumes.get(claim)
@@ -38,9 +42,9 @@ def _state(node: Node) -> str:
     return "unreachable" if ready is not None and ready.status == "Unknown" else "not ready"
 
 
-def unreachable_node(facts: Facts) -> Finding | None:
+def unreachable_node(facts: Facts[Pod]) -> Finding | None:
     """Explain what becomes of a pod whose node is unreachable."""
-    pod: Pod = facts.obj
+    pod = facts.obj
     found = condition(pod, failover.NODE_UNREACHABLE)
     if found is None or found.status != "True":
         return None

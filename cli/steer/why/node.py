@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
+from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import condition
 
 from steer.why.facts import Explanation, Facts, Finding, ago, amount, deletion, diagnose, one_line
 from steer.why.scheduling import capacities
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node
 
 _PRESSURES = {
     "MemoryPressure": "low on memory",
@@ -17,7 +21,7 @@ _PRESSURES = {
 }
 
 
-def diagnose_node(facts: Facts) -> Explanation:
+def diagnose_node(facts: Facts[Node]) -> Explanation:
     """Diagnose a node."""
     node = facts.obj
     name = f"node/{node.metadata.name}"
@@ -65,7 +69,7 @@ def diagnose_node(facts: Facts) -> Explanation:
     return diagnose(facts, name, f"is {word}{running}", findings, good=is_ready)
 
 
-def _requested(facts: Facts) -> list[Finding | None]:
+def _requested(facts: Facts[Node]) -> list[Finding | None]:
 
     [capacity] = capacities([facts.obj], facts.pods)
     lines = []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.core.v1 import ContainerStatus
 from steersman.rules.conditions import condition
@@ -14,6 +14,10 @@ from steersman.rules.volumes.persistent_volumes import SELECTED_NODE, claims_in
 from steer.columns import registry
 from steer.why import lost_nodes, scheduling
 from steer.why.facts import Explanation, Facts, Finding, ago, deletion, format_event, newest, one_line
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import ContainerStateTerminated, Event, Node, Pod, Probe
+    from steersman.meta.v1 import IntOrString
 
 # Meaning of common exit codes.
 EXITS = {
@@ -32,7 +36,7 @@ CONFIG_REASONS = ("CreateContainerConfigError",)
 CREATE_REASONS = ("CreateContainerError", "RunContainerError", "PostStartHookError", "ContainerCannotRun")
 
 
-def diagnose_pod(facts: Facts) -> Explanation:
+def diagnose_pod(facts: Facts[Pod]) -> Explanation:
     """Diagnose a pod."""
     pod = facts.obj
     name = f"pod/{pod.metadata.name}"
@@ -59,7 +63,7 @@ def diagnose_pod(facts: Facts) -> Explanation:
     return Explanation(headline, tuple(sorted(findings, key=lambda finding: finding.good)), good)
 
 
-def _findings(facts: Facts) -> Iterator[Finding | None]:
+def _findings(facts: Facts[Pod]) -> Iterator[Finding | None]:
     pod = facts.obj
     yield _terminating(facts)
     if (deleted := newest(facts.events, "Deleted")) is not None:
@@ -80,7 +84,7 @@ def _findings(facts: Facts) -> Iterator[Finding | None]:
     yield from _other_warnings(facts)
 
 
-def _terminating(facts: Facts) -> Finding | None:
+def _terminating(facts: Facts[Pod]) -> Finding | None:
     pod = facts.obj
     if not pod.metadata.HasField("deletion_timestamp"):
         return None
@@ -123,7 +127,7 @@ def _terminating(facts: Facts) -> Finding | None:
     )
 
 
-def _finished(facts: Facts) -> Finding | None:
+def _finished(facts: Facts[Pod]) -> Finding | None:
     status = facts.obj.status
     if status.phase == "Succeeded":
         return Finding("all containers exited successfully", good=True)
@@ -139,7 +143,7 @@ def _finished(facts: Facts) -> Finding | None:
     )
 
 
-def _unscheduled(facts: Facts) -> Iterator[Finding | None]:
+def _unscheduled(facts: Facts[Pod]) -> Iterator[Finding | None]:
     pod = facts.obj
     gates = [gate.name for gate in pod.spec.scheduling_gates]
     if gates:
@@ -177,7 +181,7 @@ def _unscheduled(facts: Facts) -> Iterator[Finding | None]:
     yield Finding(text, (), (advice,))
 
 
-def _claims(facts: Facts) -> Iterator[Finding]:
+def _claims(facts: Facts[Pod]) -> Iterator[Finding]:
     for volume in facts.obj.spec.volumes:
         name = volume.volume_source.persistent_volume_claim.claim_name
         if not name or name not in facts.claims:
@@ -193,7 +197,7 @@ def _claims(facts: Facts) -> Iterator[Finding]:
             )
 
 
-def _waiting_for_volumes(facts: Facts) -> Finding | None:
+def _waiting_for_volumes(facts: Facts[Pod]) -> Finding | None:
     """Return the node that the scheduler has selected, if it waits until the volumes of claims are made there."""
     pending = (claim for claim in facts.claims.values() if claim is not None and claim.status.phase != "Bound")
     nodes = {claim.metadata.annotations.get(SELECTED_NODE, "") for claim in pending} - {""}
@@ -202,16 +206,16 @@ def _waiting_for_volumes(facts: Facts) -> Finding | None:
     return Finding(f"the scheduler has selected node {min(nodes)}, and waits for the volumes there")
 
 
-def _node_of(facts: Facts) -> Any:
+def _node_of(facts: Facts[Pod]) -> Node | None:
     return next((node for node in facts.nodes if node.metadata.name == facts.obj.spec.node_name), None)
 
 
-def _is_ready(node: Any) -> bool:
+def _is_ready(node: Node) -> bool:
     found = condition(node, "Ready")
     return found is not None and found.status == "True"
 
 
-def _node(facts: Facts) -> Finding | None:
+def _node(facts: Facts[Pod]) -> Finding | None:
     pod, node = facts.obj, _node_of(facts)
     if node is None:
         if not facts.nodes:
@@ -224,7 +228,7 @@ def _node(facts: Facts) -> Finding | None:
     return None
 
 
-def _not_started(facts: Facts) -> Iterator[Finding]:
+def _not_started(facts: Facts[Pod]) -> Iterator[Finding]:
     """Explain why none of the containers has started."""
     pod = facts.obj
     if facts.missing and pod.status.phase == "Pending":
@@ -262,7 +266,7 @@ def _not_started(facts: Facts) -> Iterator[Finding]:
         )
 
 
-def _containers(facts: Facts) -> Iterator[Finding]:
+def _containers(facts: Facts[Pod]) -> Iterator[Finding]:
     """Yield the problems of each container."""
     pod = facts.obj
     for kind, statuses in (
@@ -275,7 +279,7 @@ def _containers(facts: Facts) -> Iterator[Finding]:
                 yield replace(found, advice=(*found.advice, *_about_kube_api(facts, status)))
 
 
-def _about_kube_api(facts: Facts, status: ContainerStatus) -> tuple[str, ...]:
+def _about_kube_api(facts: Facts[Pod], status: ContainerStatus) -> tuple[str, ...]:
     """Return the remedy for a program that has failed, if its own account suggests that it calls the API."""
     has_failed = status.last_state.terminated.exit_code or status.state.terminated.exit_code
     if not facts.lacks_kube_api or not has_failed or facts.obj.spec.service_account_name in ("", "default"):
@@ -283,7 +287,7 @@ def _about_kube_api(facts: Facts, status: ContainerStatus) -> tuple[str, ...]:
     return (f"if it calls Kubernetes' REST API: {kube_api.REMEDY}, then delete the pod",)
 
 
-def _container(facts: Facts, kind: str, status: Any) -> Finding | None:
+def _container(facts: Facts[Pod], kind: str, status: ContainerStatus) -> Finding | None:
     pod, state = facts.obj, status.state
     what = f"{kind} {status.name}"
     if state.HasField("waiting"):
@@ -318,7 +322,7 @@ def _container(facts: Facts, kind: str, status: Any) -> Finding | None:
     return None
 
 
-def _waiting(facts: Facts, kind: str, status: Any) -> Finding | None:
+def _waiting(facts: Facts[Pod], kind: str, status: ContainerStatus) -> Finding | None:
     pod, waiting = facts.obj, status.state.waiting
     what, reason = f"{kind} {status.name}", waiting.reason
     message = one_line(waiting.message)
@@ -349,7 +353,7 @@ def _waiting(facts: Facts, kind: str, status: Any) -> Finding | None:
     return Finding(f"{what} is waiting: {reason}" + (f": {message}" if message else ""))
 
 
-def _image(facts: Facts, what: str, status: Any) -> Finding:
+def _image(facts: Facts[Pod], what: str, status: ContainerStatus) -> Finding:
     pod = facts.obj
     spec = next((c for c in [*pod.spec.containers, *pod.spec.init_containers] if c.name == status.name), None)
     image = spec.image if spec is not None else status.image
@@ -380,7 +384,7 @@ def _image(facts: Facts, what: str, status: Any) -> Finding:
     return Finding(f"{what}: cannot pull image {image}; {word}", (message,) if message else (), tuple(advice))
 
 
-def _describe_exit(ended: Any, facts: Facts) -> str:
+def _describe_exit(ended: ContainerStateTerminated, facts: Facts[Pod]) -> str:
     """Describe how a container exited: "exited with code 137: killed (SIGKILL)"."""
     if ended.reason == "OOMKilled":
         return "exceeded its memory limit and was killed (OOMKilled)"
@@ -397,17 +401,17 @@ def _describe_exit(ended: Any, facts: Facts) -> str:
     return f"exited with code {code}" + (f": {meaning}" if meaning else "")
 
 
-def _termination_message(ended: Any) -> tuple[str, ...]:
+def _termination_message(ended: ContainerStateTerminated) -> tuple[str, ...]:
     return (f"termination message: {one_line(ended.message)}",) if ended.message else ()
 
 
-def _log_advice(pod: Any, status: Any, *, again: bool) -> tuple[str, ...]:
+def _log_advice(pod: Pod, status: ContainerStatus, *, again: bool) -> tuple[str, ...]:
     several = len(pod.spec.containers) + len(pod.spec.init_containers) > 1
     container = f" -c {status.name}" if several else ""
     return (f"steer logs {pod.metadata.name}{container}" + (" --previous" if again else ""),)
 
 
-def _after_exit(ended: Any, killed: Sequence[str]) -> tuple[str, ...]:
+def _after_exit(ended: ContainerStateTerminated, killed: Sequence[str]) -> tuple[str, ...]:
     if ended.reason == "OOMKilled":
         return ("raise resources.limits.memory, or reduce the memory usage",)
     if killed:
@@ -419,7 +423,7 @@ def _after_exit(ended: Any, killed: Sequence[str]) -> tuple[str, ...]:
     return ()
 
 
-def _liveness(facts: Facts, container: str) -> tuple[str, ...]:
+def _liveness(facts: Facts[Pod], container: str) -> tuple[str, ...]:
     for sort in ("liveness", "startup"):
         event = newest(facts.events, "Unhealthy", containing=f"{sort} probe")
         if event is not None and _concerns(event, container):
@@ -427,12 +431,12 @@ def _liveness(facts: Facts, container: str) -> tuple[str, ...]:
     return ()
 
 
-def _concerns(event: Any, container: str) -> bool:
+def _concerns(event: Event, container: str) -> bool:
     path = event.involved_object.field_path
     return not path or f"{{{container}}}" in path
 
 
-def _not_ready(facts: Facts) -> Iterator[Finding]:
+def _not_ready(facts: Facts[Pod]) -> Iterator[Finding]:
     """Explain why a running pod is not ready."""
     pod = facts.obj
     if pod.status.phase != "Running":
@@ -471,7 +475,7 @@ def _not_ready(facts: Facts) -> Iterator[Finding]:
             yield Finding(f"container {status.name} is running but not ready yet", (), ())
 
 
-def probe_words(probe: Any) -> str:
+def probe_words(probe: Probe) -> str:
     """Describe a probe: "GET /healthz on 8080, every 10 s, failure threshold 3"."""
     handler = probe.handler
     asks = "?"
@@ -486,11 +490,11 @@ def probe_words(probe: Any) -> str:
     return f"{asks}, every {probe.period_seconds or 10} s, failure threshold {probe.failure_threshold or 3}"
 
 
-def _port(port: Any) -> str:
+def _port(port: IntOrString) -> str:
     return str(port.str_val if port.type == 1 else port.int_val)
 
 
-def _resize(facts: Facts) -> Finding | None:
+def _resize(facts: Facts[Pod]) -> Finding | None:
     """Explain why a pod does not have the resources that it asks for."""
     pending = condition(facts.obj, "PodResizePending")
     if pending is None or pending.status != "True":
@@ -499,7 +503,7 @@ def _resize(facts: Facts) -> Finding | None:
     return Finding(f"the change of its resources {when}: {one_line(pending.message)}")
 
 
-def _other_warnings(facts: Facts) -> Iterator[Finding]:
+def _other_warnings(facts: Facts[Pod]) -> Iterator[Finding]:
     """Yield recent warnings that no other finding covers."""
     covered = {"Unhealthy", "BackOff", "Failed", "FailedScheduling", "FailedMount", "FailedCreatePodSandBox"}
     covered |= {

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from steersman.quantity import parse
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import ResourceQuota
 
-def diagnose_quota(facts: Facts) -> Explanation:
+
+def diagnose_quota(facts: Facts[ResourceQuota]) -> Explanation:
     """Diagnose a ResourceQuota: which limits are reached."""
     obj = facts.obj
     name = f"quota/{obj.metadata.name}"

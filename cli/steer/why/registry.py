@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 from steer.why.autoscaler import diagnose_autoscaler
 from steer.why.claim import diagnose_claim
@@ -18,7 +19,7 @@ from steer.why.service import diagnose_service
 from steer.why.workload import diagnose_job, diagnose_workload
 
 WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "ReplicationController")
-_OTHERS: dict[str, Callable[[Facts], Explanation]] = {
+_OTHERS: dict[str, Callable[[Facts[Any]], Explanation]] = {
     "Pod": diagnose_pod,
     "Job": diagnose_job,
     "CronJob": diagnose_cron_job,
@@ -34,7 +35,7 @@ _OTHERS: dict[str, Callable[[Facts], Explanation]] = {
 }
 
 
-def diagnose(kind: str, facts: Facts) -> Explanation:
+def diagnose(kind: str, facts: Facts[Any]) -> Explanation:
     """Diagnose an object of a kind."""
     if kind in WORKLOADS:
         return diagnose_workload(facts)

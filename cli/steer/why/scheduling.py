@@ -6,13 +6,16 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.quantity import parse
 from steersman.rules.quota import pod_amounts
 from steersman.rules.tolerations import tolerates
 
 from steer.why.facts import Facts, Finding, amount, join_names
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node, NodeSelectorRequirement, NodeSelectorTerm, Pod, PodSpec, Taint
 
 FINISHED = ("Succeeded", "Failed")
 # Maximum number of nodes listed individually.
@@ -42,7 +45,7 @@ def reasons_of(message: str) -> tuple[int, list[tuple[int, str]], str]:
     return int(match[1]), [(int(part[1]), part[2]) for part in parts if part], note.strip()
 
 
-def capacities(nodes: Sequence[Any], pods: Iterable[Any]) -> list[NodeResources]:
+def capacities(nodes: Sequence[Node], pods: Iterable[Pod]) -> list[NodeResources]:
     """Return the capacity of each node."""
     used: dict[str, dict[str, Decimal]] = {node.metadata.name: {} for node in nodes}
     for pod in pods:
@@ -59,7 +62,7 @@ def capacities(nodes: Sequence[Any], pods: Iterable[Any]) -> list[NodeResources]
     return found
 
 
-def finding(facts: Facts, message: str) -> Finding:
+def finding(facts: Facts[Pod], message: str) -> Finding:
     """Explain why no node is suitable.
 
     Args:
@@ -90,7 +93,7 @@ def finding(facts: Facts, message: str) -> Finding:
 
 
 def _in_words(
-    number: int, text: str, facts: Facts, needs: Mapping[str, Decimal], space: Sequence[NodeResources]
+    number: int, text: str, facts: Facts[Pod], needs: Mapping[str, Decimal], space: Sequence[NodeResources]
 ) -> tuple[str, list[str]]:
     """Describe a reason that applies to some nodes, with suggestions."""
     lacking = _INSUFFICIENT.findall(text)
@@ -181,7 +184,7 @@ def _about_taint(key: str, name: str, number: int) -> list[str]:
     ]
 
 
-def required_labels(spec: Any) -> list[str]:
+def required_labels(spec: PodSpec) -> list[str]:
     """Describe the node labels that a pod requires."""
     found = [f"{key}={value}" for key, value in sorted(spec.node_selector.items())]
     terms = spec.affinity.node_affinity.required_during_scheduling_ignored_during_execution.node_selector_terms
@@ -191,7 +194,7 @@ def required_labels(spec: Any) -> list[str]:
     return found
 
 
-def _requirement(requirement: Any) -> str:
+def _requirement(requirement: NodeSelectorRequirement) -> str:
     match requirement.operator:
         case "In":
             return f"{requirement.key} in ({', '.join(requirement.values)})"
@@ -205,7 +208,7 @@ def _requirement(requirement: Any) -> str:
     return f"{requirement.key} {sign} {''.join(requirement.values)}"
 
 
-def _about_labels(facts: Facts) -> list[str]:
+def _about_labels(facts: Facts[Pod]) -> list[str]:
     advice = []
     for key, value in sorted(facts.obj.spec.node_selector.items()):
         values = sorted({node.metadata.labels[key] for node in facts.nodes if key in node.metadata.labels})
@@ -221,7 +224,7 @@ def _about_labels(facts: Facts) -> list[str]:
 # --- node by node ---------------------------------------------------------------------------------------------------
 
 
-def _node_lines(facts: Facts, needs: Mapping[str, Decimal], space: Sequence[NodeResources]) -> list[str]:
+def _node_lines(facts: Facts[Pod], needs: Mapping[str, Decimal], space: Sequence[NodeResources]) -> list[str]:
     """Describe what each node lacks, closest match first: by the scheduler's verdict, or by a local check."""
     by_name = {node.name: node for node in space}
     if facts.verdicts:
@@ -250,7 +253,7 @@ def _left(resource: str, capacity: NodeResources) -> str:
     return f"{left} of {amount(resource, has)} {resource} free" if has else f"no {resource}"
 
 
-def refusals(pod: Any, node: Any, needs: Mapping[str, Decimal], capacity: NodeResources) -> list[str]:
+def refusals(pod: Pod, node: Node, needs: Mapping[str, Decimal], capacity: NodeResources) -> list[str]:
     """Return the reasons against a node that are visible without the scheduler: labels, taints, resources."""
     found = []
     if node.spec.unschedulable:
@@ -274,11 +277,11 @@ def refusals(pod: Any, node: Any, needs: Mapping[str, Decimal], capacity: NodeRe
     return found
 
 
-def _tolerated(pod: Any, taint: Any) -> bool:
+def _tolerated(pod: Pod, taint: Taint) -> bool:
     return any(tolerates(toleration, taint) for toleration in pod.spec.tolerations)
 
 
-def _matches(term: Any, node: Any) -> bool:
+def _matches(term: NodeSelectorTerm, node: Node) -> bool:
     return (
         bool(term.match_expressions or term.match_fields)
         and all(_holds(each, node.metadata.labels) for each in term.match_expressions)
@@ -286,7 +289,7 @@ def _matches(term: Any, node: Any) -> bool:
     )
 
 
-def _holds(requirement: Any, labels: Mapping[str, str]) -> bool:
+def _holds(requirement: NodeSelectorRequirement, labels: Mapping[str, str]) -> bool:
     value = labels.get(requirement.key)
     match requirement.operator:
         case "In":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from steersman.rules import selectors
 from steersman.rules.conditions import condition
@@ -11,8 +12,11 @@ from steersman.rules.services.endpoints import takes_requests
 from steer.selection.suggestions import closest
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, join_names, newest
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import Service
 
-def diagnose_service(facts: Facts) -> Explanation:
+
+def diagnose_service(facts: Facts[Service]) -> Explanation:
     """Diagnose a Service: its endpoints, and why there are none."""
     service = facts.obj
     name = f"service/{service.metadata.name}"
@@ -53,7 +57,7 @@ def diagnose_service(facts: Facts) -> Explanation:
     return diagnose(facts, name, state, findings, good=bool(addresses))
 
 
-def _selected(facts: Facts) -> list[Finding | None]:
+def _selected(facts: Facts[Service]) -> list[Finding | None]:
     service = facts.obj
     wanted = selectors.of_map(service.spec.selector)
     chosen = [pod for pod in facts.pods if wanted.matches(pod.metadata.labels)]
@@ -79,7 +83,7 @@ def _selected(facts: Facts) -> list[Finding | None]:
     ]
 
 
-def _similar_labels(facts: Facts) -> Iterator[str]:
+def _similar_labels(facts: Facts[Service]) -> Iterator[str]:
     """Compare each label of the selector with the labels of existing pods."""
     wanted = dict(facts.obj.spec.selector)
     for key, value in sorted(wanted.items()):
@@ -96,7 +100,7 @@ def _similar_labels(facts: Facts) -> Iterator[str]:
             yield f"no pod has the label {key}" + (f"; did you mean {other}?" if other else "")
 
 
-def port_findings(facts: Facts) -> list[Finding]:
+def port_findings(facts: Facts[Service]) -> list[Finding]:
     """Find target ports that no container of the selected pods declares."""
     service = facts.obj
     if not service.spec.selector:

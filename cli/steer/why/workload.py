@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.rules.conditions import condition, is_ready
@@ -14,6 +14,13 @@ from steersman.rules.workloads.revisions import revision_of
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, is_recent, join_names, newest, one_line
 from steer.why.pod import diagnose_pod
 
+if TYPE_CHECKING:
+    from steersman.apps.v1 import DaemonSet
+    from steersman.batch.v1 import Job
+    from steersman.core.v1 import Pod
+
+    from steer.objects import PodController, Replicated
+
 # The pods of a workload have few different problems, and one that waits is compared with all nodes and pods.
 DIAGNOSED_MAX = 20
 CHECK_CONTROLLERS = (
@@ -21,7 +28,7 @@ CHECK_CONTROLLERS = (
 )
 
 
-def diagnose_workload(facts: Facts) -> Explanation:
+def diagnose_workload(facts: Facts[Replicated | DaemonSet]) -> Explanation:
     """Diagnose a workload that keeps pods running."""
     obj = facts.obj
     kind = kinds.of(obj)
@@ -60,18 +67,18 @@ def diagnose_workload(facts: Facts) -> Explanation:
     return diagnose(facts, name, state, findings, good=ready >= wanted and not behind)
 
 
-def desired(obj: Any) -> int:
+def desired(obj: Replicated | DaemonSet) -> int:
     """Return the number of pods that a workload should have."""
     if hasattr(obj.status, "desired_number_scheduled"):
         return int(obj.status.desired_number_scheduled)
     return int(obj.spec.replicas)
 
 
-def _ready(obj: Any) -> int:
+def _ready(obj: Replicated | DaemonSet) -> int:
     return int(obj.status.number_ready if hasattr(obj.status, "number_ready") else obj.status.ready_replicas)
 
 
-def _refused(facts: Facts) -> list[Finding | None]:
+def _refused(facts: Facts[PodController]) -> list[Finding | None]:
     """Explain failures to create pods: quotas, policies, permissions."""
     event = newest([*facts.events, *(e for es in facts.events_of_pods.values() for e in es)], "FailedCreate")
     messages = [one_line(event.message)] if event is not None and is_recent(event, facts.now) else []
@@ -94,7 +101,7 @@ def _refused(facts: Facts) -> list[Finding | None]:
     return [Finding(f"pod creation failed: {message}", (), (advice,))]
 
 
-def _conditions_of_workload(obj: Any) -> Iterator[Finding]:
+def _conditions_of_workload(obj: Replicated | DaemonSet) -> Iterator[Finding]:
     for each in obj.status.conditions:
         if each.type == "Progressing" and each.status == "False":
             yield Finding(
@@ -104,7 +111,7 @@ def _conditions_of_workload(obj: Any) -> Iterator[Finding]:
             )
 
 
-def _rollout(facts: Facts) -> list[Finding | None]:
+def _rollout(facts: Facts[Any]) -> list[Finding | None]:
     """Report the progress of a Deployment's rollout."""
     obj = facts.obj
     if not hasattr(obj.status, "updated_replicas") or not hasattr(obj.spec, "strategy"):
@@ -122,9 +129,9 @@ def _rollout(facts: Facts) -> list[Finding | None]:
     return []
 
 
-def _pods(facts: Facts) -> Iterator[Finding]:
+def _pods(facts: Facts[Any]) -> Iterator[Finding]:
     """Yield the problems of the pods, grouped by cause."""
-    troubles: dict[str, list[tuple[Any, Finding]]] = {}
+    troubles: dict[str, list[tuple[Pod, Finding]]] = {}
     suspects = sorted(facts.pods, key=_soundness)
     for pod in suspects[:DIAGNOSED_MAX]:
         events = facts.events_of_pods.get(pod.metadata.name, ())
@@ -144,17 +151,17 @@ def _pods(facts: Facts) -> Iterator[Finding]:
         )
 
 
-def _soundness(pod: Any) -> tuple[bool, bool]:
+def _soundness(pod: Pod) -> tuple[bool, bool]:
     """Order pods: first those that are not ready, then those that have restarted."""
     return is_ready(pod), not any(status.restart_count for status in pod.status.container_statuses)
 
 
-def _normalized(text: str, pod: Any) -> str:
+def _normalized(text: str, pod: Pod) -> str:
     """Remove the parts of a finding that differ between pods."""
     return re.sub(r"\d+", "#", text.replace(pod.metadata.name, "").replace(pod.spec.node_name or "-", ""))
 
 
-def diagnose_job(facts: Facts) -> Explanation:
+def diagnose_job(facts: Facts[Job]) -> Explanation:
     """Diagnose a Job."""
     job = facts.obj
     name = f"job/{job.metadata.name}"

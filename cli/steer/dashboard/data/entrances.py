@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.dashboard.v1 import Entrance, ObjectRequest
@@ -13,10 +13,16 @@ from steersman.messages import codec
 from steer.why.facts import Facts
 from steer.why.registry import diagnose
 
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.core.v1 import Event, Service
+    from steersman.networking.v1 import Ingress
+
+
 ROUTES = ("httproutes.gateway.networking.k8s.io", "grpcroutes.gateway.networking.k8s.io")
 
 
-def of_service(service: Any) -> Iterator[Entrance]:
+def of_service(service: Service) -> Iterator[Entrance]:
     """Yield the addresses of a Service that are reached from outside."""
     named = _name(service)
     spec = service.spec
@@ -33,12 +39,12 @@ def of_service(service: Any) -> Iterator[Entrance]:
             yield Entrance(object=named, kind="node port", address=f"any node:{port.node_port}")
 
 
-def services_of(obj: Any) -> list[str]:
+def services_of(obj: Message) -> list[str]:
     """Return the keys of the Services to which an Ingress or a route leads."""
     return list(dict.fromkeys(service for service, _ in _targets(obj)))
 
 
-def of_route(obj: Any, service: str, events: Iterable[Any], now: datetime) -> Iterator[Entrance]:
+def of_route(obj: Message, service: str, events: Iterable[Event], now: datetime) -> Iterator[Entrance]:
     """Yield the URLs that lead from an Ingress or a route to a Service."""
     kind = kinds.of(obj).kind
     problem = diagnose(kind, Facts(obj, now, events=list(events))).problem
@@ -64,7 +70,7 @@ def _targets(obj: Any) -> Iterator[tuple[str, str]]:
         return
 
 
-def _of_ingress(ingress: Any) -> Iterator[tuple[str, str]]:
+def _of_ingress(ingress: Ingress) -> Iterator[tuple[str, str]]:
     namespace, spec = ingress.metadata.namespace, ingress.spec
     secure = {host for tls in spec.tls for host in tls.hosts}
     if spec.default_backend.service.name:

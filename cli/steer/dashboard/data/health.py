@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman.dashboard.v1 import Health
 from steersman.rules.conditions import condition
 
 from steer.describe import owner_tree
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.core.v1 import Pod
 
 _LEVELS = {
     owner_tree.GOOD: Health.HEALTH_GOOD,
@@ -17,18 +21,18 @@ _LEVELS = {
 }
 
 
-def level(found: owner_tree.Health) -> Any:
+def level(found: owner_tree.Health) -> Health:
     """Return the health of a tree's node."""
     return _LEVELS[found.level]
 
 
-def of(obj: Any) -> tuple[Any, str]:
+def of(obj: Message) -> tuple[Health, str]:
     """Return the health of an object, and its state in words."""
     found = owner_tree.health_of(obj)
     return level(found), found.text
 
 
-def is_unschedulable(pod: Any) -> bool:
+def is_unschedulable(pod: Pod) -> bool:
     """Return whether no node is suitable for a pod."""
     found = condition(pod, "PodScheduled")
     return found is not None and found.status == "False" and found.reason == "Unschedulable"

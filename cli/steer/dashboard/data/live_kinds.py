@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from steersman import errors, kinds
 from steersman.client import Api
 from steersman.controller.informer import Informer, Key, key_of
 from steersman.kinds import Kind
+
+if TYPE_CHECKING:
+    from steer.objects import Object
 
 V = TypeVar("V")
 
@@ -27,7 +30,7 @@ class Derived:
     def __init__(self) -> None:
         self._values: dict[Callable[[Any], Any], dict[Key, Any]] = {}
 
-    def get(self, function: Callable[[Any], V], key: Key, obj: Any) -> V:
+    def get(self, function: Callable[[Any], V], key: Key, obj: Object) -> V:
         """Return `function(obj)`. The function must be the same object each time, so no lambda."""
         values = self._values.setdefault(function, {})
         if key not in values:
@@ -83,7 +86,7 @@ class _Followed:
         self.task = asyncio.create_task(informer.run(), name=f"watch {informer.kind.plural}")
         informer.on_change(self._changed)
 
-    def _changed(self, old: Any, new: Any) -> None:
+    def _changed(self, old: Object | None, new: Object | None) -> None:
         key = key_of(new if new is not None else old)
         self.derived.forget(key)
         for each in self.users:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from steersman import kinds
 from steersman.controller.informer import Key
@@ -31,6 +31,12 @@ from steer.why.facts import Facts
 from steer.why.registry import diagnose
 from steer.why.service import port_findings
 
+if TYPE_CHECKING:
+    from steersman.core.v1 import Pod, ServicePort
+    from steersman.discovery.v1 import EndpointSlice
+
+    from steer.objects import Object
+
 INGRESSES, POLICIES = "ingresses.networking.k8s.io", "networkpolicies.networking.k8s.io"
 SLICES, SERVICE_NAME = "endpointslices.discovery.k8s.io", "kubernetes.io/service-name"
 # Pods of one Service have the same labels, but for a few.
@@ -55,7 +61,7 @@ async def network(live: LiveKinds, request: SummaryRequest) -> AsyncIterator[Net
             yield response
 
 
-def _key(obj: Any) -> str:
+def _key(obj: Object) -> str:
     return f"{obj.metadata.namespace}/{obj.metadata.name}"
 
 
@@ -145,9 +151,9 @@ class ServiceSummaries:
                 summary.problem = worst.text
         return summary
 
-    def _endpoints(self, slices: Sequence[Any]) -> tuple[list[Any], list[Replica]]:
+    def _endpoints(self, slices: Sequence[EndpointSlice]) -> tuple[list[Pod], list[Replica]]:
         """Return the pods behind the endpoints, and their states as endpoints. There is one for each IP family."""
-        pods: dict[str, Any] = {}
+        pods: dict[str, Pod] = {}
         found: dict[str, Replica] = {}
         for each in slices:
             for endpoint in each.endpoints:
@@ -166,7 +172,7 @@ class ServiceSummaries:
                 found[name] = replica
         return list(pods.values()), list(found.values())
 
-    def _policies_of(self, namespace: str, pods: Sequence[Any]) -> list[PolicySummary]:
+    def _policies_of(self, namespace: str, pods: Sequence[Pod]) -> list[PolicySummary]:
         found = []
         for policy in self._policies[namespace].values():
             selector = selectors.selector_of(policy.spec.pod_selector, present=True)
@@ -176,13 +182,13 @@ class ServiceSummaries:
         return sorted(found, key=lambda policy: policy.object.name)
 
 
-def _health(shown: Replicas) -> Any:
+def _health(shown: Replicas) -> Health:
     if not shown.good:
         return Health.HEALTH_BAD
     return Health.HEALTH_PROGRESSING if shown.bad or shown.progressing else Health.HEALTH_GOOD
 
 
-def _port(port: Any) -> str:
+def _port(port: ServicePort) -> str:
     """Return a port with its target: "80 → 8080", "53/UDP"."""
     target = port.target_port.str_val or (str(port.target_port.int_val) if port.target_port.int_val else "")
     protocol = "" if port.protocol in ("", "TCP") else f"/{port.protocol}"

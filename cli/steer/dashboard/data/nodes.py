@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman import quantity
 from steersman.dashboard.v1 import Health, NodesResponse, NodeSummary, SummaryRequest
@@ -17,6 +17,9 @@ from steer.dashboard.data.groups import Groups, itself
 from steer.dashboard.data.live_kinds import Changes, LiveKinds
 from steer.why.facts import Facts
 from steer.why.registry import diagnose
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Node, Pod
 
 ZONE = "topology.kubernetes.io/zone"
 
@@ -34,17 +37,17 @@ async def nodes(live: LiveKinds, _: SummaryRequest) -> AsyncIterator[NodesRespon
 
 
 class _Pod(NamedTuple):
-    health: Any
+    health: Health
     cpu: float
     memory: float
 
 
-def _pod(pod: Any) -> _Pod:
+def _pod(pod: Pod) -> _Pod:
     asked = pod_amounts(pod.spec, "requests")
     return _Pod(health.of(pod)[0], float(asked.get("cpu", 0)), float(asked.get("memory", 0)))
 
 
-def _node_of(pod: Any) -> list[str]:
+def _node_of(pod: Pod) -> list[str]:
     """Return the node on which a pod takes space."""
     return [pod.spec.node_name] if pod.spec.node_name and pod.status.phase not in FINISHED else []
 
@@ -89,7 +92,7 @@ class NodeSummaries:
         )
 
 
-def _properties(node: Any) -> list[str]:
+def _properties(node: Node) -> list[str]:
     """Return the role, the zone and other properties that matter for pods."""
     prefix = "node-role.kubernetes.io/"
     labels = node.metadata.labels

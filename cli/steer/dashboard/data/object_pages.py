@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import errors, kinds
 from steersman.client import Api
@@ -42,6 +42,9 @@ from steer.errors import CommandError
 from steer.output import printers
 from steer.selection.pods import container_names
 from steer.selection.resources import Target
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
 
 # "hidden" in base64, so that the manifest of a Secret stays valid.
 HIDDEN = "aGlkZGVu"
@@ -89,11 +92,11 @@ def page(kind: kinds.Kind, obj: Any, now: datetime) -> ObjectResponse:
         ],
         restartable=kind.kind in RESTARTABLE,
     )
-    spec: Any = getattr(obj, "spec", None)
+    spec = getattr(obj, "spec", None)
     if kind.kind == "Pod":
         response.containers.extend(container_names(obj))
     if kind.kind in SCALABLE:
-        response.replicas = spec.replicas
+        response.replicas = obj.spec.replicas
     selector = getattr(spec, "selector", None)
     if selector is not None and hasattr(selector, "match_labels"):
         response.pod_selector = str(selectors.of_message(selector))
@@ -102,7 +105,7 @@ def page(kind: kinds.Kind, obj: Any, now: datetime) -> ObjectResponse:
     return response
 
 
-def _manifest(obj: Any) -> str:
+def _manifest(obj: Message) -> str:
     """Return an object as YAML, without the values of Secrets."""
     data = printers.to_data(obj)
     if data["kind"] == "Secret":
@@ -116,7 +119,7 @@ async def why(api: Api, request: ObjectRequest) -> WhyResponse:
     from steer.why.registry import diagnose
 
     kind = kinds.by_name(request.resource)
-    obj: Any = await api.resource(kind).get(request.name, namespace=request.namespace)
+    obj = await api.resource(kind).get(request.name, namespace=request.namespace)
     found = diagnose(kind.kind, await gather(api, kind, obj, datetime.now(UTC)))
     return WhyResponse(
         headline=found.headline,

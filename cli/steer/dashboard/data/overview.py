@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import errors, kinds
 from steersman.controller.informer import Key
@@ -29,6 +29,12 @@ from steer.dashboard.data.network import SLICES, ServiceSummaries
 from steer.dashboard.data.nodes import NodeSummaries
 from steer.why.facts import moment_of, one_line
 
+if TYPE_CHECKING:
+    from steersman.batch.v1 import CronJob
+    from steersman.core.v1 import Pod
+
+    from steer.objects import PodController
+
 WORKLOADS = ("deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "cronjobs.batch")
 FOLLOWED = ("nodes", "pods", *WORKLOADS, "services", "persistentvolumeclaims", "events")
 OF_SERVICES = ("services", SLICES, "pods")
@@ -43,7 +49,7 @@ class _Counted:
     def __init__(self, kind: kinds.Kind, changes: Changes) -> None:
         self.kind = kind
         self.changes = changes
-        self.health: dict[Key, tuple[Any, str]] = {}
+        self.health: dict[Key, tuple[Health, str]] = {}
 
     def update(self) -> None:
         """Take in the changes."""
@@ -148,7 +154,7 @@ async def overview(live: LiveKinds, request: OverviewRequest) -> AsyncIterator[O
 def _problems(counted: dict[str, _Counted], causes: Causes, namespace: str, now: datetime) -> list[Problem]:
     """Return the problems with their causes. A workload is left out if its pods are listed, since they say more."""
     found: list[tuple[Any, Problem]] = []
-    pods: list[Any] = []
+    pods: list[Pod] = []
     for resource, each in counted.items():
         for obj, problem in each.problems(namespace, now):
             if resource == "pods":
@@ -162,7 +168,7 @@ def _problems(counted: dict[str, _Counted], causes: Causes, namespace: str, now:
     return [problem for _, problem in found[:PROBLEMS_MAX]]
 
 
-def _has_pod_among(workload: Any, pods: list[Any]) -> bool:
+def _has_pod_among(workload: PodController | CronJob, pods: list[Pod]) -> bool:
     selector = getattr(workload.spec, "selector", None)
     if selector is None:
         return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from google.protobuf.message import Message
 from steersman import errors, kinds, quantity
@@ -29,6 +29,12 @@ from steer.dashboard.data.replicas import replica_of, replicas
 from steer.describe.usage_reader import read_volume_usage
 from steer.why.facts import Facts
 from steer.why.registry import diagnose
+
+if TYPE_CHECKING:
+    from steersman.core.v1 import Event, PersistentVolume, Pod
+    from steersman.messages.types import Quantity
+
+    from steer.objects import Object
 
 CLASSES, CAPACITIES = "storageclasses.storage.k8s.io", "csistoragecapacities.storage.k8s.io"
 USAGE_S = 30.0
@@ -67,7 +73,7 @@ def _class(name: str) -> str:
     return f"class {name}"
 
 
-def _claim_key(volume: Any) -> str:
+def _claim_key(volume: PersistentVolume) -> str:
     """Return the key of a volume's claim; that of the volume without a claim."""
     reference = volume.spec.claim_ref
     is_bound = reference.name and volume.status.phase not in ("Released", "Failed")
@@ -184,20 +190,20 @@ class StorageSummaries:
         return summary
 
 
-def _claims_about(event: Any) -> list[str]:
+def _claims_about(event: Event) -> list[str]:
     about = event.involved_object
     return [f"{about.namespace}/{about.name}"] if about.kind == "PersistentVolumeClaim" else []
 
 
-def _user(pod: Any) -> tuple[Any, Replica]:
+def _user(pod: Pod) -> tuple[Pod, Replica]:
     return pod, replica_of(pod)
 
 
-def _name(resource: str, obj: Any) -> ObjectRequest:
+def _name(resource: str, obj: Object) -> ObjectRequest:
     return ObjectRequest(
         resource=kinds.by_name(resource).qualified_plural, namespace=obj.metadata.namespace, name=obj.metadata.name
     )
 
 
-def _bytes(resources: Any) -> float:
+def _bytes(resources: Mapping[str, Quantity]) -> float:
     return float(quantity.parse(resources["storage"].value)) if "storage" in resources else 0.0

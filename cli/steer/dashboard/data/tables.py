@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
 from steersman.dashboard.v1 import TableRequest, TableResponse, TableRow
@@ -16,6 +16,9 @@ from steer.columns.cells import AGE, Column
 from steer.dashboard.data import health
 from steer.dashboard.data.live_kinds import LiveKinds
 from steer.why.facts import moment_of
+
+if TYPE_CHECKING:
+    from steersman.dashboard.v1 import Health
 
 ROWS_AT_ONCE = 500
 
@@ -65,7 +68,7 @@ def _filter(request: TableRequest) -> Callable[[Any], bool]:
     return is_wanted
 
 
-def row(obj: Any, level: Any, columns: Sequence[Column], now: datetime) -> TableRow:
+def row(obj: Any, level: Health, columns: Sequence[Column], now: datetime) -> TableRow:
     """Return the row of an object."""
     metadata = obj.metadata
     return TableRow(

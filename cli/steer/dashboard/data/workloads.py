@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from steersman import kinds
 from steersman.controller.informer import Key
@@ -22,6 +22,14 @@ from steer.dashboard.data.replicas import replica_of, replicas
 from steer.why.facts import Facts
 from steer.why.registry import WORKLOADS, diagnose
 from steer.why.workload import desired
+
+if TYPE_CHECKING:
+    from google.protobuf.message import Message
+    from steersman.apps.v1 import Deployment, ReplicaSet
+    from steersman.batch.v1 import CronJob, Job
+    from steersman.core.v1 import Event, Pod
+
+    from steer.objects import Object, PodController
 
 RESOURCES = (
     "deployments.apps",
@@ -53,7 +61,7 @@ class _Pod(NamedTuple):
     replica: Replica
 
 
-def _pod(pod: Any) -> _Pod:
+def _pod(pod: Pod) -> _Pod:
     return _Pod(pod, replica_of(pod))
 
 
@@ -79,7 +87,7 @@ class WorkloadSummaries:
         # A ReplicaSet is a part of its Deployment.
         return {self._owner(uid) or uid for uid in changed}
 
-    def _pod_of(self, event: Any) -> Any | None:
+    def _pod_of(self, event: Event) -> Pod | None:
         about = event.involved_object
         if about.kind != "Pod" or self._all_pods is None:
             return None
@@ -135,12 +143,13 @@ class WorkloadSummaries:
             problem=problem,
         )
 
-    def _pods_of(self, obj: Any, owned: Sequence[Any]) -> list[_Pod]:
+    def _pods_of(self, obj: PodController | CronJob, owned: Sequence[ReplicaSet | Job]) -> list[_Pod]:
         """Return the pods of a workload. Those of an earlier revision are marked as outdated."""
         newest = max(owned, key=revision_of, default=obj).metadata.uid
         revision = getattr(obj.status, "update_revision", "")
         found = []
-        for owner in owned or [obj]:
+        owners: Sequence[Object] = owned
+        for owner in owners or [obj]:
             for each in self._pods[owner.metadata.uid].values():
                 is_old = owner.metadata.uid != newest or bool(
                     revision and each.obj.metadata.labels.get(REVISION, revision) != revision
@@ -153,7 +162,14 @@ class WorkloadSummaries:
                     found.append(each)
         return found
 
-    def _problem(self, obj: Any, kind: str, pods: Sequence[_Pod], owned: Sequence[Any], now: datetime) -> str:
+    def _problem(
+        self,
+        obj: PodController | CronJob,
+        kind: str,
+        pods: Sequence[_Pod],
+        owned: Sequence[ReplicaSet | Job],
+        now: datetime,
+    ) -> str:
         """Return the first cause that `steer why` names. Without nodes, it does not compare them with each pod."""
         facts = Facts(
             obj,
@@ -165,7 +181,7 @@ class WorkloadSummaries:
         )
         return diagnose(kind, facts).problem
 
-    def _events_of(self, obj: Any) -> list[Any]:
+    def _events_of(self, obj: Object) -> list[Event]:
         return list(self._events[obj.metadata.uid].values())
 
     def _single_pods(self, namespace: str, now: datetime) -> Workload | None:
@@ -193,13 +209,13 @@ class WorkloadSummaries:
         )
 
 
-def _uids(obj: Any) -> list[str]:
+def _uids(obj: Object) -> list[str]:
     """Return the uid of a workload, and that of its owner."""
     reference = controller_of(obj)
     return [obj.metadata.uid, *([reference.uid] if reference is not None else [])]
 
 
-def _workload_of(pod: Any) -> list[str]:
+def _workload_of(pod: Pod) -> list[str]:
     reference = controller_of(pod)
     return [
         reference.uid
@@ -208,7 +224,7 @@ def _workload_of(pod: Any) -> list[str]:
     ]
 
 
-def _images(kind: str, obj: Any) -> list[str]:
+def _images(kind: str, obj: Message) -> list[str]:
     template = template_of(kind, obj)
     return (
         list(dict.fromkeys(container.image for container in template.spec.containers)) if template is not None else []
@@ -235,7 +251,7 @@ def _wanted(obj: Any, kind: str) -> int:
     return desired(obj)
 
 
-def _old_images(deployment: Any, replica_sets: Sequence[Any]) -> list[str]:
+def _old_images(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> list[str]:
     """Return the images that a rollout replaces."""
     newest = max(replica_sets, key=revision_of, default=None)
     old = {image for each in replica_sets if each is not newest and each.status.replicas for image in _images("", each)}
@@ -252,7 +268,7 @@ def _rollout(obj: Any, kind: str) -> str:
     return f"{'rollout paused, ' if is_paused else ''}{updated} of {wanted} updated" if updated < wanted else ""
 
 
-def _schedule(obj: Any, kind: str, now: datetime) -> str:
+def _schedule(obj: CronJob, kind: str, now: datetime) -> str:
     if kind != "CronJob":
         return ""
     last = obj.status.last_schedule_time
