@@ -20,7 +20,7 @@ from steersman.core.v1.resource_quota_pb2 import ResourceQuota
 from steersman.kinds import Kind
 from steersman.rules import quota as rules_quota
 
-from controllers.objects import ApiObject
+from component_base.api_object import ApiObject
 
 log = structlog.get_logger(__name__)
 

@@ -16,12 +16,12 @@ from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.plugin import CONNECT, DELETE, STATUS, WRITES, AdmissionPlugin, WriteAttributes
-from apiserver.api_object import ApiObject
 from apiserver.registry import system_fields
 from apiserver.registry.registry import Registry
 from apiserver.registry.status_field import copy_status
 from apiserver.registry.system_fields import copy_of
 from apiserver.watchcache.cache import WatchCache
+from component_base.api_object import ApiObject
 
 _CHANGEABLE = ("labels", "annotations", "owner_references", "finalizers")
 

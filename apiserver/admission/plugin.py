@@ -10,10 +10,10 @@ from google.protobuf.message import Message
 from steersman.kinds import Kind
 from typing_extensions import TypeVar
 
-from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.storage.interface import ReplaceKey
 from apiserver.watchcache.cache import WatchCache
+from component_base.api_object import ApiObject
 
 M = TypeVar("M", bound=Message, default=ApiObject)
 

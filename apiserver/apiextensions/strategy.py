@@ -19,9 +19,9 @@ from steersman.rules.validation.custom_resource_definition import WEBHOOK
 from typing_extensions import override
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.registry.status_field import clear_status
 from apiserver.registry.strategy import ScaleFields, StorageConversion, Strategy
+from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
     from steersman.rules.crd_schema.expressions import SchemaExpressions

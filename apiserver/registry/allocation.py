@@ -12,10 +12,10 @@ import random
 from steersman.rules.services.ip_families import family_of
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.config import ServiceRange
 from apiserver.registry.strategy import AllocationRequest
 from apiserver.storage.interface import CreateKey, Storage
+from component_base.api_object import ApiObject
 
 PREFIX = "/registry/ranges/"
 CLUSTER_IPS, NODE_PORTS = "clusterips", "nodeports"

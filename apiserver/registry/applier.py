@@ -10,7 +10,6 @@ from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.rules.crd_schema import paths
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.apply import fieldset, managers, manifest
 from apiserver.apply.fields import difference, fields_of
 from apiserver.apply.fieldset import Field, FieldSet
@@ -22,6 +21,7 @@ from apiserver.patch.patches import decode_result
 from apiserver.registry.creator import ObjectCreator
 from apiserver.registry.updater import SCALE_UPDATE, SPEC_UPDATE, STATUS_UPDATE, ObjectUpdater
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps
+from component_base.api_object import ApiObject
 
 UPDATE_KINDS = {"": SPEC_UPDATE, "status": STATUS_UPDATE, "scale": SCALE_UPDATE}
 

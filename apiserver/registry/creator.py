@@ -9,13 +9,13 @@ from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, WriteAttributes, WriteGuard
-from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry import allocation, system_fields
 from apiserver.registry.field_tracker import Recorder
 from apiserver.registry.system_fields import copy_of
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, commit
 from apiserver.storage.interface import KeyExists
+from component_base.api_object import ApiObject
 
 log = structlog.get_logger(__name__)
 

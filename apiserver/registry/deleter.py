@@ -12,11 +12,11 @@ from steersman.rules.conditions import is_terminating
 
 from apiserver import errors
 from apiserver.admission.plugin import DELETE, WriteAttributes
-from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry import finalization
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps
 from apiserver.storage.interface import KeyChanged, Stored
+from component_base.api_object import ApiObject
 
 
 class ObjectDeleter:

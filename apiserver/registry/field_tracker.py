@@ -12,13 +12,13 @@ from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.apply import managers, schema
 from apiserver.apply.fields import difference, fields_of, parts_of
 from apiserver.apply.fieldset import FieldSet
 from apiserver.apply.managers import APPLY, UPDATE, WHOLE_OBJECT, Writer
 from apiserver.authn.user import User
 from apiserver.registry.spec_cache import SpecCache
+from component_base.api_object import ApiObject
 
 MANAGER_LENGTH_MAX = 128
 

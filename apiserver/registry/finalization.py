@@ -8,9 +8,9 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.meta.v1.options_pb2 import DeleteOptions
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.registry.strategy import Strategy
 from apiserver.registry.system_fields import copy_of
+from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
     from steersman.meta.v1 import ObjectMeta

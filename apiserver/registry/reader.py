@@ -10,7 +10,6 @@ from typing import Any
 from steersman.kinds import Kind
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.registry.strategy import Strategy
 from apiserver.storage.conversion import unreadable_reason
 from apiserver.storage.encryption import is_encrypted
@@ -18,6 +17,7 @@ from apiserver.storage.interface import Page, Storage, Stored
 from apiserver.watchcache.cache import WatchCache
 from apiserver.watchcache.freshness import RevisionReader
 from apiserver.watchcache.watcher import CacheEntry, WatchSelector
+from component_base.api_object import ApiObject
 
 SCAN_PAGE = 500
 # Size limit of labels or fields that are shared. They stay in memory after their objects are deleted.

@@ -22,7 +22,7 @@ from steersman.errors import FieldViolation
 from steersman.rules.services.ip_families import IPV4
 from typing_extensions import TypeVar
 
-from apiserver.api_object import ApiObject
+from component_base.api_object import ApiObject
 
 M = TypeVar("M", bound=Message, default=ApiObject)
 

@@ -9,8 +9,8 @@ from google.protobuf.message import Message
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
-from apiserver.api_object import ApiObject
 from apiserver.registry.status_field import copy_status, status_of
+from component_base.api_object import ApiObject
 
 M = TypeVar("M", bound=Message)
 

@@ -13,7 +13,6 @@ from steersman.rules.validation import meta, quantities
 
 from apiserver import errors
 from apiserver.admission.plugin import STATUS, UPDATE, WriteAttributes, WriteGuard
-from apiserver.api_object import ApiObject
 from apiserver.apply import managers
 from apiserver.authn.user import User
 from apiserver.registry import finalization, system_fields
@@ -22,6 +21,7 @@ from apiserver.registry.status_field import copy_status
 from apiserver.registry.system_fields import copy_of
 from apiserver.registry.write_steps import ATTEMPTS, WriteResult, WriteSteps, added_violations, commit
 from apiserver.storage.interface import CreateKey, KeyChanged, KeyExists, Stored
+from component_base.api_object import ApiObject
 
 log = structlog.get_logger(__name__)
 

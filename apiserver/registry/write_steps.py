@@ -16,7 +16,6 @@ from steersman.rules.validation import meta, quantities
 from apiserver import errors
 from apiserver.admission.chain import AdmissionChain
 from apiserver.admission.plugin import WriteGuard
-from apiserver.api_object import ApiObject
 from apiserver.apply import managers
 from apiserver.deletion_events import DeletionEvents
 from apiserver.registry import allocation
@@ -30,6 +29,7 @@ from apiserver.registry.system_fields import copy_of
 from apiserver.storage.interface import CreateKey, KeyChanged, ReplaceKey, Storage, Stored
 from apiserver.watchcache.encoding import with_resource_version
 from apiserver.watchcache.freshness import RevisionReader
+from component_base.api_object import ApiObject
 
 # Attempts of a write that loses against concurrent writers.
 ATTEMPTS = 8

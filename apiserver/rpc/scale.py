@@ -12,7 +12,6 @@ from steersman.rules import selectors
 from steersman.rules.crd_schema import paths
 
 from apiserver import errors
-from apiserver.api_object import ApiObject
 from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.registry.strategy import ScaleFields
@@ -20,6 +19,7 @@ from apiserver.registry.updater import SCALE_UPDATE
 from apiserver.registry.write_steps import WriteResult
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
+from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
     from steersman.meta.v1 import ObjectMeta

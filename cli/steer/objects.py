@@ -2,21 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Protocol, TypeAlias
+from typing import TypeAlias
 
 from steersman.apps.v1 import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from steersman.batch.v1 import Job
 from steersman.core.v1 import ReplicationController
-from steersman.meta.v1 import ObjectMeta
-
-
-class Object(Protocol):
-    """An object of any kind, including custom resources."""
-
-    @property
-    def metadata(self) -> ObjectMeta:
-        """Name, labels, owners and the other fields that all kinds have."""
-
 
 Replicated: TypeAlias = Deployment | ReplicaSet | StatefulSet | ReplicationController
 """A workload with `spec.replicas`."""

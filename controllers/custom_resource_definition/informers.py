@@ -13,7 +13,7 @@ from steersman.custom_resources import discovery
 from steersman.custom_resources.kind import CustomKind, readable_kind
 from steersman.kinds import Kind
 
-from controllers.objects import ApiObject
+from component_base.api_object import ApiObject
 
 
 @runtime_checkable

@@ -15,9 +15,10 @@ from steersman.controller.informer import Informer, Key, key_of
 from steersman.controller.manager import Manager
 from steersman.kinds import Kind
 
+from component_base.api_object import ApiObject
 from controllers.garbage_collector import plan as planning
 from controllers.garbage_collector.plan import FOREGROUND, ORPHAN, Disposition, OwnerState
-from controllers.objects import ApiObject, last_known
+from controllers.objects import last_known
 
 if TYPE_CHECKING:
     from steersman.meta.v1 import OwnerReference

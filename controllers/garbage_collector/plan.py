@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from controllers.objects import ApiObject
+from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
     from steersman.meta.v1 import OwnerReference

@@ -19,8 +19,9 @@ from steersman.controller.status import write_status
 from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.kinds import Kind
 
+from component_base.api_object import ApiObject
 from controllers.namespace import plan as planning
-from controllers.objects import ApiObject, last_known
+from controllers.objects import last_known
 
 log = structlog.get_logger(__name__)
 

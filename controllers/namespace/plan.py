@@ -11,7 +11,7 @@ from steersman.core.v1.namespace_pb2 import Namespace, NamespaceStatus
 from steersman.kinds import Kind
 from steersman.rules.conditions import set_condition
 
-from controllers.objects import ApiObject
+from component_base.api_object import ApiObject
 
 T = TypeVar("T")
 

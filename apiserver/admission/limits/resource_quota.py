@@ -21,10 +21,10 @@ from typing_extensions import override
 
 from apiserver import errors
 from apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, GuardedWrite, WriteAttributes, WriteGuard
-from apiserver.api_object import ApiObject
 from apiserver.registry.registry import Registry
 from apiserver.storage.interface import KeyChanged, ReplaceKey, Storage
 from apiserver.watchcache.cache import WatchCache
+from component_base.api_object import ApiObject
 
 QUOTAS = "steersman.core.v1.ResourceQuotas"
 ATTEMPTS = 64

@@ -21,13 +21,13 @@ from apiserver.admission.plugin import CONNECT, DELETE, WriteAttributes
 from apiserver.admission.policies import parameters
 from apiserver.admission.policies.index import PolicyIndex
 from apiserver.admission.reviewed_requests import OPERATIONS, decider, reviewed_request, subresource_of
-from apiserver.api_object import ApiObject
 from apiserver.apply import fieldset, schema
 from apiserver.apply.merge import merged, overwritten
 from apiserver.authz.authorizer import Authorizer
 from apiserver.patch import patches
 from apiserver.registry.registry import Registry
 from apiserver.watchcache.cache import WatchCache
+from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
     from steersman.rules.admission.mutating_policy import MutatingPolicy, Mutation

@@ -11,7 +11,7 @@ from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steer.errors import USAGE, CommandError
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 # Kinds to prune without an allowlist, as in kubectl.
 DEFAULT = (

@@ -13,9 +13,8 @@ from steer.columns.cells import AGE, NAME, Column, duration
 if TYPE_CHECKING:
     from steersman.certificates.v1 import CertificateSigningRequest
     from steersman.core.v1 import ResourceQuota
+    from steersman.messages.types import Object
     from steersman.rbac.v1 import ClusterRoleBinding, RoleBinding
-
-    from steer.objects import Object
 
 
 def _created(obj: Object, _now: datetime) -> str:

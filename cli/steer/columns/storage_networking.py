@@ -11,10 +11,8 @@ from steer.columns.cells import AGE, NAME, Column, age, label_selector, pairs
 if TYPE_CHECKING:
     from steersman.core.v1 import Endpoints, PersistentVolume
     from steersman.events.v1 import Event
-    from steersman.messages.types import Quantity
+    from steersman.messages.types import Object, Quantity
     from steersman.networking.v1 import Ingress
-
-    from steer.objects import Object
 
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
 _DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"

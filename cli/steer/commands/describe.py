@@ -17,10 +17,10 @@ from steer.output import printers
 if TYPE_CHECKING:
     from steersman import kinds
     from steersman.client import Api
+    from steersman.messages.types import Object
     from steersman.resource import ResourceClient
 
     from steer.describe.describe import RelatedObjects
-    from steer.objects import Object
 
 EPILOG = """\b
 Examples:

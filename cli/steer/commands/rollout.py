@@ -25,8 +25,9 @@ from steer.wait import rollout_status
 
 if TYPE_CHECKING:
     from steersman.apps.v1 import Deployment
+    from steersman.messages.types import Object
 
-    from steer.objects import Object, RolledOut
+    from steer.objects import RolledOut
 
 F = TypeVar("F", bound=Callable[..., Any])
 

@@ -52,9 +52,9 @@ if TYPE_CHECKING:
         Toleration,
     )
     from steersman.discovery.v1 import EndpointSlice
-    from steersman.messages.types import Time
+    from steersman.messages.types import Object, Time
 
-    from steer.objects import Object, PodController
+    from steer.objects import PodController
 
 # Depth, name and value of a line; a line without a value is a title.
 Line = tuple[int, str, str]
@@ -287,10 +287,11 @@ def _template(template: PodTemplateSpec, now: datetime) -> list[Line]:
 
 
 def _selector(obj: PodController) -> str:
+    from steersman.meta.v1 import LabelSelector
     from steersman.rules import selectors
 
     selector = obj.spec.selector
-    return str(selectors.of_message(selector) if hasattr(selector, "match_labels") else selectors.of_map(selector))
+    return str(selectors.of_message(selector) if isinstance(selector, LabelSelector) else selectors.of_map(selector))
 
 
 def _phases(pods: Sequence[Pod]) -> str:

@@ -18,8 +18,7 @@ if TYPE_CHECKING:
     from steersman.batch.v1 import CronJob, Job
     from steersman.core.v1 import Node, PersistentVolumeClaim, Pod
     from steersman.discovery.v1 import EndpointSlice
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 GOOD, PROGRESSING, BAD, NEUTRAL = "good", "progressing", "bad", ""
 

@@ -14,8 +14,7 @@ from steersman.rules.owners import controller_of
 
 if TYPE_CHECKING:
     from steersman.core.v1 import ContainerStatus, Event
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 CREATED, CHANGED, DELETED, EVENT, WARNING = "created", "changed", "deleted", "event", "warning"
 # Maximum number of fields named per change.

@@ -15,9 +15,8 @@ from steer.describe import owner_tree, timeline
 from steer.describe.timeline import TimelineEntry
 
 if TYPE_CHECKING:
+    from steersman.messages.types import Object
     from steersman.resource import ResourceClient
-
-    from steer.objects import Object
 
 # A watch from a past revision replays its events at once: end the replay after this much silence, first and later.
 BEGIN_S, PAUSE_S = 2.0, 0.5

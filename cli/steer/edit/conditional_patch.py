@@ -14,8 +14,7 @@ from steer.selection.resources import Target
 
 if TYPE_CHECKING:
     from google.protobuf.message import Message
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 ATTEMPTS = 10
 

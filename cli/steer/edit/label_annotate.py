@@ -19,7 +19,7 @@ from steer.output.results import ErrorCollector, Results, print_note
 from steer.selection.resources import ResourceArgs, Target, resolve, resource_options
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 
 class MetadataMap(NamedTuple):

@@ -13,7 +13,7 @@ from steer.helm.release import Release
 from steer.selection.resources import Target
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 # Helm's own, so that releases and other tools recognize each other's objects.
 OWNER, OWNER_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"

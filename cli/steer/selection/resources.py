@@ -20,8 +20,7 @@ from steer.output.results import ErrorCollector, print_note
 
 if TYPE_CHECKING:
     from steersman.manifests.files import Manifest, ManifestReading
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 F = TypeVar("F", bound=Callable[..., Any])
 

@@ -13,8 +13,7 @@ from steer.errors import CommandError
 
 if TYPE_CHECKING:
     from steersman.apps.v1 import DaemonSet, Deployment, StatefulSet
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 CAUSE = "kubernetes.io/change-cause"
 HASH_LABEL = "pod-template-hash"

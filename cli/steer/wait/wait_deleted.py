@@ -15,7 +15,7 @@ from steer.output import printers
 from steer.output.progress import ProgressLine
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 PAUSE_S = 0.5
 

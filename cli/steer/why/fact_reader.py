@@ -26,9 +26,10 @@ from steer.why.registry import WORKLOADS
 if TYPE_CHECKING:
     from grpc.aio import Channel
     from steersman.core.v1 import PersistentVolumeClaim, Pod, PodSpec, Service, VolumeSource
+    from steersman.messages.types import Object
     from steersman.networking.v1 import Ingress
 
-    from steer.objects import Object, PodController
+    from steer.objects import PodController
 
 EXPLAIN = "/steersman.scheduler.v1.Scheduler/Explain"
 # The scheduler's verdict is optional, so do not wait long for it.
@@ -200,8 +201,10 @@ async def _of_workload(reader: _Reader, facts: Facts[Any], kind: kinds.Kind, nam
 
 
 def _selector(obj: PodController | Service) -> str:
+    from steersman.meta.v1 import LabelSelector
+
     selector = obj.spec.selector
-    return str(selectors.of_message(selector) if hasattr(selector, "match_labels") else selectors.of_map(selector))
+    return str(selectors.of_message(selector) if isinstance(selector, LabelSelector) else selectors.of_map(selector))
 
 
 def _owned_by(obj: Object, owner: Object) -> bool:

@@ -16,10 +16,8 @@ from steer.columns import cells
 if TYPE_CHECKING:
     from steersman.core.v1 import Event, Node, PersistentVolumeClaim, Pod
     from steersman.discovery.v1 import EndpointSlice
-    from steersman.messages.types import Time
+    from steersman.messages.types import Object, Time
     from steersman.storage.v1 import StorageClass
-
-    from steer.objects import Object
 
 EPOCH = datetime.fromtimestamp(0, UTC)
 

@@ -14,7 +14,7 @@ from steersman.rules.volumes.persistent_volumes import nodes_of_volume
 from steer.why.facts import Facts, Finding, ago, one_line
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 _REPLACED_EARLY = ("ReplicaSet", "ReplicationController")
 

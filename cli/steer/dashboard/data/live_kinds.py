@@ -13,7 +13,7 @@ from steersman.controller.informer import Informer, Key, key_of
 from steersman.kinds import Kind
 
 if TYPE_CHECKING:
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 V = TypeVar("V")
 

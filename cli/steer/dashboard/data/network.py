@@ -34,8 +34,7 @@ from steer.why.service import port_findings
 if TYPE_CHECKING:
     from steersman.core.v1 import Pod, ServicePort
     from steersman.discovery.v1 import EndpointSlice
-
-    from steer.objects import Object
+    from steersman.messages.types import Object
 
 INGRESSES, POLICIES = "ingresses.networking.k8s.io", "networkpolicies.networking.k8s.io"
 SLICES, SERVICE_NAME = "endpointslices.discovery.k8s.io", "kubernetes.io/service-name"

@@ -32,9 +32,7 @@ from steer.why.registry import diagnose
 
 if TYPE_CHECKING:
     from steersman.core.v1 import Event, PersistentVolume, Pod
-    from steersman.messages.types import Quantity
-
-    from steer.objects import Object
+    from steersman.messages.types import Object, Quantity
 
 CLASSES, CAPACITIES = "storageclasses.storage.k8s.io", "csistoragecapacities.storage.k8s.io"
 USAGE_S = 30.0

@@ -28,8 +28,9 @@ if TYPE_CHECKING:
     from steersman.apps.v1 import Deployment, ReplicaSet
     from steersman.batch.v1 import CronJob, Job
     from steersman.core.v1 import Event, Pod
+    from steersman.messages.types import Object
 
-    from steer.objects import Object, PodController
+    from steer.objects import PodController
 
 RESOURCES = (
     "deployments.apps",
