@@ -19,7 +19,7 @@ from steersman.server.grpc_server import GrpcServer
 
 from apiserver import errors, flowcontrol, strategies
 from apiserver.admission.webhooks.client import WebhookClient
-from apiserver.apiextensions.definitions import CustomResources
+from apiserver.apiextensions.definition_watcher import CustomResources
 from apiserver.apiserver_lease import ApiserverLease
 from apiserver.audit import policy as audit_policy
 from apiserver.audit.log import AuditLog, RotatedFile

@@ -19,7 +19,7 @@ from typing_extensions import override
 from host import archive
 from host.archive import BackupError
 from host.membership.shared_keys import FILES
-from host.plan.command_lines import initial_cluster
+from host.plan.common_flags import initial_cluster
 from host.plan.identities import CLUSTER_AUTHORITY, STORE_AUTHORITY
 from host.subprocesses import CommandFailed
 

@@ -15,8 +15,8 @@ from steersman.config import ConfigError
 
 from host import settings, startup
 from host.membership.store_members import StoreMembers
-from host.plan import command_lines
-from host.plan.command_lines import DNS_ADDRESS
+from host.plan import common_flags
+from host.plan.common_flags import DNS_ADDRESS
 from host.services import manager
 from host.settings import FILE, HOME, MANIFESTS, PKI, REGISTRIES, RESTORING, SHUTDOWN, SOCKETS, MachineSettings
 from host.subprocesses import CommandFailed, run
@@ -116,7 +116,7 @@ async def delete_node(chosen: MachineSettings, others: Sequence[str]) -> list[st
 def delete_data() -> None:
     """Delete files, rules and devices. Idempotent."""
     with suppress(CommandFailed):
-        run(*command_lines.volumes_cleanup(MachineSettings("", "127.0.0.1").machine.volumes))
+        run(*common_flags.volumes_cleanup(MachineSettings("", "127.0.0.1").machine.volumes))
     _unmount_below(HOME, SOCKETS)
     with suppress(CommandFailed):
         run(sys.executable, "-m", "netproxy", "--cleanup")

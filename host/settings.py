@@ -26,7 +26,7 @@ from host.errors import ClusterError
 from host.machine import Machine
 from host.plan import control_plane, node
 from host.plan.cluster_settings import INIT, ClusterSettings
-from host.plan.command_lines import APISERVER_PORT
+from host.plan.common_flags import APISERVER_PORT
 from host.plan.control_plane import ControlPlane
 from host.plan.node import Node
 from host.runtime import containerd

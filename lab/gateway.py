@@ -21,7 +21,7 @@ from steersman.server import logs
 
 from host.errors import ClusterError
 from host.plan.cluster_settings import ClusterSettings
-from host.plan.command_lines import APISERVER_PORT, python
+from host.plan.common_flags import APISERVER_PORT, python
 from host.services.program import Program
 from lab import certificates
 from lab.layout import Lab

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from host.errors import ClusterError
 from host.machine import Machine
-from host.plan.command_lines import APISERVER_PORT
+from host.plan.common_flags import APISERVER_PORT
 
 ROOT_VARIABLE = "STEERSMAN_LAB_ROOT"
 ROOT = Path("/var/lib/steersman/lab")

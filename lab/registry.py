@@ -17,7 +17,7 @@ from steersman.server.pki import write_private
 
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
-from host.plan.command_lines import python, tls
+from host.plan.common_flags import python, tls
 from host.runtime import registries
 from host.runtime.registries import Registries, Tls
 from host.services.program import Program

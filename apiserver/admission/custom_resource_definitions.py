@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
+from steersman._crd_descriptors.proto_file import retyped_fields
+from steersman._crd_descriptors.status_files import files_of
 from steersman.custom_resources.kind import readable_kind
 from steersman.errors import FieldViolation
-from steersman.rules.crd_descriptors.proto_file import retyped_fields
-from steersman.rules.crd_descriptors.status_files import files_of
 from typing_extensions import override
 
 from apiserver import errors

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 import grpc
 from google.protobuf.message import DecodeError
 from grpcwire.server.method import AuthenticatedHandler
-from steersman.rules.crd_descriptors.service_names import RESERVED
+from steersman._crd_descriptors.service_names import RESERVED
 from typing_extensions import override
 
 from apiserver.rpc.context import HandlerContext

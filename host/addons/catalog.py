@@ -12,7 +12,7 @@ from steersman._client import xds
 from host import requirements
 from host.addons import dashboard, kube_api
 from host.errors import ClusterError
-from host.plan.command_lines import APISERVER_PORT, python, tls
+from host.plan.common_flags import APISERVER_PORT, python, tls
 from host.plan.control_plane import ControlPlane
 from host.services.program import Program
 

@@ -13,7 +13,7 @@ from typing import Any
 from steersman.config import APISERVER_NAME
 from steersman.server.pki import AUTHORITY_DAYS, Authority
 
-from host.plan.command_lines import APISERVER_PORT, python
+from host.plan.common_flags import APISERVER_PORT, python
 from host.services.pods import NAMESPACE, mounted_folders, pod_spec
 from host.services.program import Program
 

@@ -95,7 +95,7 @@ def _settings(
     from host import addresses
     from host.commands.preflight import machine_address, machine_name
     from host.membership.join import check_repetition
-    from host.plan.command_lines import APISERVER_PORT
+    from host.plan.common_flags import APISERVER_PORT
     from host.settings import MachineSettings
 
     if not all(servers):

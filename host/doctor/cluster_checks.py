@@ -22,7 +22,7 @@ from host.doctor.diagnosis import AGENT_PORT, Port, Results
 from host.doctor.finding import Finding
 from host.doctor.probe_objects import CLAIM, CLIENT, MACHINE, OK, SERVER, Server, name_of
 from host.doctor.probes import Outcome, Probes
-from host.plan.command_lines import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
 from host.services.workloads import ROLE_LABEL
 
 Report = Callable[[Finding], None]

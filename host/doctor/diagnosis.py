@@ -11,7 +11,7 @@ from steersman.rules.nodes.heartbeats import AGENT_STOPPED
 
 from host.doctor.finding import Finding
 from host.doctor.probe_objects import OK, REFUSED, SILENT
-from host.plan.command_lines import DNS_ADDRESS
+from host.plan.common_flags import DNS_ADDRESS
 from host.services.readiness import why_not_ready
 
 AGENT_PORT, VXLAN_PORT = 10250, 8472

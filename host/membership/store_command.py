@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from host.plan.command_lines import STORE_PORT
+from host.plan.common_flags import STORE_PORT
 
 STEER_STORE = (sys.executable, "-m", "steer.main", "store")
 

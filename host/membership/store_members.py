@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from host.deadline import Deadline
 from host.membership.store_command import STEER_STORE, store_command
-from host.plan.command_lines import STORE_PEER_PORT
+from host.plan.common_flags import STORE_PEER_PORT
 from host.subprocesses import CommandFailed, run
 
 PROMOTION_S = 60.0

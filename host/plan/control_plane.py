@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from host.plan.cluster_settings import ClusterSettings
-from host.plan.command_lines import (
+from host.plan.common_flags import (
     APISERVER_PORT,
     ELECTION,
     PATIENT_ELECTION,

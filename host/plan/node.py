@@ -8,7 +8,7 @@ from pathlib import Path
 
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
-from host.plan.command_lines import DNS_ADDRESS, patience, python, tls
+from host.plan.common_flags import DNS_ADDRESS, patience, python, tls
 from host.services.program import NODE_OOM_SCORE_ADJ, Program
 
 

@@ -12,7 +12,7 @@ import yaml
 from host.commands.setting_options import given, setting_options
 from host.plan import control_plane
 from host.plan.cluster_settings import INIT, ClusterSettings
-from host.plan.command_lines import APISERVER_PORT, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, STORE_PORT
 from host.plan.control_plane import ControlPlane
 from host.services.program import Program
 

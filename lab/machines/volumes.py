@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from host.plan import command_lines
+from host.plan import common_flags
 from host.subprocesses import run
 
 
@@ -18,6 +18,6 @@ def release(folder: Path, *, only_devices: bool = False) -> None:
     Raises:
         CommandFailed: volumes are still in use.
     """
-    name = command_lines.BLOCK_DEVICES if only_devices else "pool.img"
+    name = common_flags.BLOCK_DEVICES if only_devices else "pool.img"
     for found in (*folder.glob(f"volumes/{name}"), *folder.glob(f"machines/*/volumes/{name}")):
-        run(*command_lines.volumes_cleanup(found.parent))
+        run(*common_flags.volumes_cleanup(found.parent))

@@ -14,7 +14,7 @@ import steersman
 from steersman.config import Context
 
 from host.errors import ClusterError
-from host.plan.command_lines import APISERVER_PORT
+from host.plan.common_flags import APISERVER_PORT
 from host.progress import Progress
 from host.settings import FILE, PKI, MachineSettings, SettingsError, parse
 from host.subprocesses import CommandFailed, run

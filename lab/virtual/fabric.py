@@ -13,7 +13,7 @@ from pathlib import Path
 from steersman._base import atomic_file
 
 from host.machine import Machine
-from host.plan.command_lines import APISERVER_PORT
+from host.plan.common_flags import APISERVER_PORT
 from host.subprocesses import run
 from lab import network
 from lab.layout import FABRIC_NETWORK, FABRIC_NETWORK_IPV6, Lab

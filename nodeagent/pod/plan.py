@@ -20,10 +20,10 @@ from datetime import datetime, timedelta
 from steersman.core.v1.container_pb2 import Container, ResourceRequirements
 from steersman.core.v1.pod_pb2 import Pod
 
-from nodeagent.pod import phase, probes, resize
+from nodeagent.pod import phase, probe_state, resize
 from nodeagent.pod.backoff import CrashBackoff
 from nodeagent.pod.config import cri_labels
-from nodeagent.pod.probes import ContainerHealth
+from nodeagent.pod.probe_state import ContainerHealth
 from nodeagent.pod.resources import is_sidecar
 from nodeagent.pod.restart_policy import restarts
 from nodeagent.pod.state import ContainerPhase, ContainerRecord, PodRuntime, SandboxRecord
@@ -305,7 +305,7 @@ def _stop_failed_containers(pod: Pod, runtime: PodRuntime, memory: WorkerState) 
             actions.append(StopContainer(record.id, record.name, grace_of(pod), why))
         elif health is not None and health.failed is not None:
             why = f"Container {container.name} failed {health.failed.value.lower()} probe, will be restarted"
-            grace_s = probes.restart_grace_s(container, health.failed, grace_of(pod))
+            grace_s = probe_state.restart_grace_s(container, health.failed, grace_of(pod))
             actions.append(StopContainer(record.id, record.name, grace_s, why))
     return tuple(actions)
 

@@ -23,7 +23,7 @@ from nodeagent.errors import RuntimeFailedError, VolumeError
 from nodeagent.pod import phase, plan
 from nodeagent.pod import status as pod_status
 from nodeagent.pod.plan import Desired, PodPlan, StartProblem, StopReason, WorkerState
-from nodeagent.pod.probes import ContainerHealth
+from nodeagent.pod.probe_state import ContainerHealth
 from nodeagent.pod.state import ContainerPhase, ContainerRecord, Exit, PodRuntime
 from nodeagent.pod.status import Rejection, StatusInputs
 from nodeagent.workers.container_starter import ContainerStarter

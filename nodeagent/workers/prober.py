@@ -14,8 +14,8 @@ from steersman.core.v1.container_pb2 import Container
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.probe_pb2 import Probe
 
-from nodeagent.pod import probes
-from nodeagent.pod.probes import ContainerHealth, ProbeCounter, ProbeKind, ProbeTiming
+from nodeagent.pod import probe_state
+from nodeagent.pod.probe_state import ContainerHealth, ProbeCounter, ProbeKind, ProbeTiming
 from nodeagent.workers.probe_handlers import ProbeHandlers, ProbeResult, ProbeTarget
 
 log = structlog.get_logger(__name__)
@@ -66,7 +66,7 @@ class Prober:
         if container_id in self.health:
             return
         container = probed.target.container
-        health = known or probes.initial(container)
+        health = known or probe_state.initial(container)
         self.health[container_id] = health
         started = self._started[container_id] = asyncio.Event()
         if health.started:
@@ -74,7 +74,8 @@ class Prober:
         self._tasks[container_id] = [
             asyncio.create_task(self._run(probed, purpose), name=f"{purpose.value} probe of {container.name}")
             for purpose in ProbeKind
-            if probes.probe_of(container, purpose) is not None and not (purpose is ProbeKind.STARTUP and health.started)
+            if probe_state.probe_of(container, purpose) is not None
+            and not (purpose is ProbeKind.STARTUP and health.started)
         ]
 
     def end(self, container_id: str) -> None:
@@ -97,7 +98,7 @@ class Prober:
     async def _run(self, probed: ProbeReport, purpose: ProbeKind) -> None:
         container_id = probed.target.container_id
         container: Container = probed.target.container
-        probe = probes.probe_of(container, purpose)
+        probe = probe_state.probe_of(container, purpose)
         assert probe is not None
         cadence = ProbeTiming.of(probe)
         health = self.health[container_id]

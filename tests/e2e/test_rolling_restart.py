@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from host.plan.command_lines import DNS_ADDRESS
+from host.plan.common_flags import DNS_ADDRESS
 from tests.e2e.cluster import World
 from tests.support.eventually import eventually_sync
 

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from host.subprocesses import run
+from host.subprocesses import CommandFailed, run
 from tests.support import leftovers
 from tests.support.eventually import eventually_sync
 from tests.support.steer_command import Done
@@ -149,6 +149,9 @@ class Computer:
         if self._first is not None:
             self._first.kill()
             self._first.wait()
+            # Connections to computers that are off can keep its network namespace, and the cable, for minutes.
+            with suppress(CommandFailed):
+                run("ip", "-n", self.switch, "link", "delete", self._cable)
             eventually_sync(lambda: self._cable not in run("ip", "-n", self.switch, "-brief", "link"), 20)
 
 

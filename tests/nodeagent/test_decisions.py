@@ -13,14 +13,14 @@ from steersman.core.v1 import ConfigMap, Pod, Secret
 
 from nodeagent.cri.images import credentials, pull_policy
 from nodeagent.node.cgroups import Cgroups, weight_of
-from nodeagent.pod import admission, backoff, local_storage, probes, resources
+from nodeagent.pod import admission, backoff, local_storage, probe_state, resources
 from nodeagent.pod.backoff import CrashBackoff
 from nodeagent.pod.config import container_config, dns, downward_api, env, sandbox_config, volume_files
 from nodeagent.pod.config.downward_api import NodeFacts
 from nodeagent.pod.config.errors import MissingKeyError, MissingObjectError, PodConfigError
 from nodeagent.pod.config.volume_files import FileContent, VolumeSources
 from nodeagent.pod.local_storage import DiskUse
-from nodeagent.pod.probes import ContainerHealth, ProbeCounter, ProbeKind, ProbeTiming
+from nodeagent.pod.probe_state import ContainerHealth, ProbeCounter, ProbeKind, ProbeTiming
 from tests.nodeagent.objects import NOW, ago, later, pod
 
 # Delays between restarts.
@@ -69,9 +69,9 @@ def test_a_verdict_needs_its_run_of_answers() -> None:
 
 def test_health_of_a_container_that_starts() -> None:
     plain = pod("{containers: [{name: a}]}").spec.containers[0]
-    assert probes.initial(plain) == ContainerHealth(started=True, ready=True)
+    assert probe_state.initial(plain) == ContainerHealth(started=True, ready=True)
     probed = pod("{containers: [{name: a, startupProbe: {}, readinessProbe: {}}]}").spec.containers[0]
-    health = probes.initial(probed)
+    health = probe_state.initial(probed)
     assert health == ContainerHealth(started=False, ready=False)
     health = health.with_verdict(ProbeKind.STARTUP, True)
     assert health.started

@@ -23,7 +23,7 @@ from nodeagent.pod.plan import (
     desired_of,
     plan,
 )
-from nodeagent.pod.probes import ContainerHealth, ProbeKind
+from nodeagent.pod.probe_state import ContainerHealth, ProbeKind
 from nodeagent.pod.state import PodRuntime
 from tests.nodeagent.objects import NOW, ago, container, later, pod, runtime, sandbox
 

@@ -11,7 +11,7 @@ from steersman.core.v1 import Pod
 
 from nodeagent.pod import backoff, phase, plan
 from nodeagent.pod.backoff import CrashBackoff
-from nodeagent.pod.probes import ContainerHealth
+from nodeagent.pod.probe_state import ContainerHealth
 from nodeagent.pod.resources import is_sidecar
 from nodeagent.pod.state import ContainerPhase, ContainerRecord, PodRuntime, SandboxRecord
 from tests.nodeagent.objects import NOW, pod

@@ -7,7 +7,7 @@ from steersman.core.v1 import ContainerStatus, Pod, PodStatus
 
 from nodeagent.pod import phase, status
 from nodeagent.pod.plan import StartProblem, WaitingReason, WorkerState
-from nodeagent.pod.probes import ContainerHealth
+from nodeagent.pod.probe_state import ContainerHealth
 from nodeagent.pod.state import Exit, PodRuntime
 from nodeagent.pod.status import Rejection, StatusInputs
 from tests.nodeagent.objects import NOW, container, later, pod, runtime, sandbox

@@ -10,7 +10,8 @@ release.py              a revision of a release, as a value and as a Secret
 release_history.py      the Secrets of a release
 release_lock.py         the Lease of a release that is being changed
 release_objects.py      the objects in a manifest: order, owner, hooks
-hooks.py, readiness.py  run hooks, and wait for workloads
+hooks.py                hooks and their order; hook_runner.py runs them
+readiness.py            waits for workloads
 release_installer.py    installs a revision
 release_diff.py         shows what that would change
 release_uninstaller.py  deletes the objects of a release

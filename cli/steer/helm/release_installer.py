@@ -17,7 +17,7 @@ from steersman.rules.services import kube_api
 
 from steer.apply.applier import Applier, delete_if_unchanged
 from steer.errors import CommandError, describe_error
-from steer.helm import hooks, readiness, release_history, release_objects
+from steer.helm import hook_runner, readiness, release_history, release_objects
 from steer.helm.release import FAILED, Release, check_size, current
 from steer.helm.release_lock import ReleaseLock
 from steer.helm.release_objects import ReleaseObjects, key_of
@@ -256,7 +256,7 @@ class Installer:
 
     async def _run_hooks(self, objects: ReleaseObjects, release: Release, event: str) -> None:
         if self._options.run_hooks:
-            await hooks.run(self._api, objects.hooks, event, manager_of(release), self._options.timeout_s)
+            await hook_runner.run(self._api, objects.hooks, event, manager_of(release), self._options.timeout_s)
 
     def _applier(self, release: Release, dry_run: str) -> Applier:
         return applier_of(self._api, release, dry_run, force=self._options.force)

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any
 from steersman import kinds
 from steersman.manifests.files import Manifest, ManifestReading
 
+from steer.helm import hooks
+from steer.helm.hooks import HOOK, Hook
 from steer.helm.release import Release
 from steer.selection.resources import Target
 
@@ -17,8 +19,7 @@ if TYPE_CHECKING:
 
 # Helm's own, so that releases and other tools recognize each other's objects.
 OWNER, OWNER_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"
-POLICY, HOOK = "helm.sh/resource-policy", "helm.sh/hook"
-HOOK_WEIGHT, HOOK_DELETE_POLICY = "helm.sh/hook-weight", "helm.sh/hook-delete-policy"
+POLICY = "helm.sh/resource-policy"
 DEFINITION = "CustomResourceDefinition"
 # Objects are created in this order: an object may need those before it. Webhooks are last, because one without its
 # program would reject the others.
@@ -38,23 +39,6 @@ _RANKS = {kind: rank for rank, names in enumerate(_ORDER) for kind in names}
 _OTHERS = _ORDER.index(())
 
 
-@dataclass(frozen=True)
-class Hook:
-    """An object that a chart creates at certain moments.
-
-    Attributes:
-        target: the object.
-        events: the moments, such as pre-install.
-        weight: hooks of one moment run in the order of their weights.
-        delete_policies: when the object is deleted.
-    """
-
-    target: Target
-    events: frozenset[str]
-    weight: int
-    delete_policies: frozenset[str]
-
-
 @dataclass
 class ReleaseObjects:
     """The objects of one revision.
@@ -70,24 +54,15 @@ class ReleaseObjects:
 
 def collect(found: ManifestReading, release: Release) -> ReleaseObjects:
     """Return the valid objects of a manifest, as those of a release."""
-    objects = ReleaseObjects()
-    for manifest in found.manifests:
-        target = _own(manifest, release)
-        annotations = target.manifest.metadata.annotations
-        if HOOK in annotations:
-            objects.hooks.append(
-                Hook(
-                    target,
-                    events=_words(annotations[HOOK]),
-                    weight=_weight(annotations.get(HOOK_WEIGHT, "0")),
-                    delete_policies=_words(annotations.get(HOOK_DELETE_POLICY, "before-hook-creation")),
-                )
-            )
-        else:
-            objects.targets.append(target)
-    objects.targets.sort(key=lambda target: _RANKS.get(target.kind.kind, _OTHERS))
-    objects.hooks.sort(key=lambda hook: (hook.weight, _RANKS.get(hook.target.kind.kind, _OTHERS), hook.target.name))
-    return objects
+    targets = [_own(manifest, release) for manifest in found.manifests]
+    return ReleaseObjects(
+        sorted((each for each in targets if HOOK not in each.manifest.metadata.annotations), key=_rank),
+        hooks.in_order((each for each in targets if HOOK in each.manifest.metadata.annotations), _rank),
+    )
+
+
+def _rank(target: Target) -> int:
+    return _RANKS.get(target.kind.kind, _OTHERS)
 
 
 def _own(manifest: Manifest, release: Release) -> Target:
@@ -103,17 +78,6 @@ def _own(manifest: Manifest, release: Release) -> Target:
     return Target(
         kind, obj.metadata.name, obj.metadata.namespace if kind.namespaced else "", manifest=obj, data=manifest.data
     )
-
-
-def _words(text: str) -> frozenset[str]:
-    return frozenset(word.strip() for word in text.split(",") if word.strip())
-
-
-def _weight(text: str) -> int:
-    try:
-        return int(text)
-    except ValueError:
-        return 0
 
 
 def key_of(target: Target) -> tuple[str, str, str, str]:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from steersman.client import Api
 
-from steer.helm import hooks, release_history
+from steer.helm import hook_runner, release_history
 from steer.helm.release import UNINSTALLING, Release
 from steer.helm.release_installer import collect_known, delete_owned, manager_of
 from steer.helm.release_lock import ReleaseLock
@@ -28,7 +28,7 @@ async def uninstall(
     lock.check()
     await release_history.set_status(api, newest, UNINSTALLING, newest.description)
     if run_hooks:
-        await hooks.run(api, revisions[-1].hooks, "pre-delete", manager_of(newest), timeout_s)
+        await hook_runner.run(api, revisions[-1].hooks, "pre-delete", manager_of(newest), timeout_s)
     # Hooks of earlier changes may have left objects.
     everything = [target for each in revisions for target in [*each.targets, *(hook.target for hook in each.hooks)]]
     deleted = []
@@ -40,6 +40,6 @@ async def uninstall(
     if wait:
         await require_deleted(api, deleted, timeout_s)
     if run_hooks:
-        await hooks.run(api, revisions[-1].hooks, "post-delete", manager_of(newest), timeout_s)
+        await hook_runner.run(api, revisions[-1].hooks, "post-delete", manager_of(newest), timeout_s)
     for each in history:
         await release_history.delete(api, each)

@@ -17,9 +17,9 @@ from google.protobuf.message_factory import GetMessageClass
 from typing_extensions import override
 
 from steersman import messages
+from steersman._crd_descriptors import service_names, status_files
 from steersman.kinds import Kind
 from steersman.messages import exact_values
-from steersman.rules.crd_descriptors import service_names, status_files
 from steersman.rules.crd_schema import schema
 
 if TYPE_CHECKING:

@@ -21,11 +21,11 @@ from typing import Any, cast
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet
 
 from steersman import kinds
+from steersman._crd_descriptors import service_names
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import CustomKind, kinds_of
 from steersman.messages import codec
 from steersman.meta.v1 import annotations_pb2
-from steersman.rules.crd_descriptors import service_names
 from steersman.rules.crd_schema.schema import DEPTH_MAX
 from steersman.rules.validation import custom_resource_definition as rules
 

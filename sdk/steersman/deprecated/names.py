@@ -48,7 +48,7 @@ MOVED = {
             (".rules", "steersman.rules.services", "endpoints ip_families"),
             (".rules", "steersman.rules.volumes", "csi_volumes persistent_volumes"),
             (".rules", "steersman.rules.workloads", "autoscaling int_or_string revisions"),
-            (".rules.custom_resources", "steersman.rules.crd_descriptors", "proto_file service_names"),
+            (".rules.custom_resources", "steersman._crd_descriptors", "proto_file service_names"),
             (".server", "component_base", "apiserver_addresses metrics mounts"),
             (".server", "component_base.certificates", "certificate_manager certificate_requests"),
         )

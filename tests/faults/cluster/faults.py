@@ -16,7 +16,7 @@ from typing import Protocol
 import pytest
 
 from host.machine import Machine
-from host.plan.command_lines import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
 from lab import network
 from lab.layout import Lab
 from lab.machines import process_tree

@@ -29,7 +29,7 @@ from controllers.bootstrap import CONTROLLERS, NAME, ControllerSettings, control
 from controllers.garbage_collector.controller import GarbageCollector
 from controllers.node.controller import NodeSettings
 from controllers.node.ipam import PodNetwork
-from host.plan.command_lines import APISERVER_PORT, ELECTION, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, ELECTION, STORE_PORT
 from scheduler import bootstrap as scheduler
 from tests.faults.control_plane import network
 from tests.faults.control_plane.node import SimulatedNode

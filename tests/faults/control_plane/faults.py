@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 
-from host.plan.command_lines import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
 from tests.faults.control_plane.cluster import Cluster
 from tests.faults.control_plane.network import Drop
 from tests.faults.control_plane.processes import Machine

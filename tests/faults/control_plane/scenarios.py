@@ -6,7 +6,7 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from host.plan.command_lines import STORE_PEER_PORT
+from host.plan.common_flags import STORE_PEER_PORT
 from tests.faults.control_plane import faults
 from tests.faults.control_plane.cluster import Cluster
 from tests.faults.control_plane.faults import Fault

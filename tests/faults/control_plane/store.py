@@ -18,7 +18,7 @@ from etcd.rpc_pb2 import Member
 
 from apiserver.storage.etcd import EtcdStorage
 from apiserver.storage.interface import KEY_ROOT, StorageBatch
-from host.plan.command_lines import STORE_PEER_PORT, STORE_PORT
+from host.plan.common_flags import STORE_PEER_PORT, STORE_PORT
 from store.config import StoreConfig
 from store.errors import DiskFull, RequestTimeout
 from store.membership import Members

@@ -10,9 +10,9 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto
 from hypothesis import given
 from hypothesis import strategies as st
 from steersman import kinds
+from steersman._crd_descriptors.proto_file import proto_file
 from steersman.custom_resources.kind import CustomKind, kinds_of
 from steersman.messages import codec
-from steersman.rules.crd_descriptors.proto_file import proto_file
 from steersman.rules.validation import custom_resource_definition as rules
 
 from tests.apiserver.custom_resources.definitions import definition, version

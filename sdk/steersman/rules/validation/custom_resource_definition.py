@@ -10,8 +10,8 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.timestamp_pb2 import Timestamp
 
 from steersman import kinds
+from steersman._crd_descriptors import proto_file, service_names, status_files
 from steersman.errors import FieldViolation
-from steersman.rules.crd_descriptors import proto_file, service_names, status_files
 from steersman.rules.crd_schema import paths, schema
 from steersman.rules.defaults.admission import webhook_address
 from steersman.rules.validation import names

@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
 from google.protobuf.message import DecodeError
 
+from steersman._crd_descriptors import service_names
 from steersman.errors import FieldViolation
 from steersman.messages import exact_values
 from steersman.meta.v1 import annotations_pb2
-from steersman.rules.crd_descriptors import service_names
 from steersman.rules.crd_schema.schema import LIST_TYPE, MAP_KEYS, MAP_TYPE, PRESERVE, Form, Schema, form
 
 if TYPE_CHECKING:
