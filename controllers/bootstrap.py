@@ -42,6 +42,7 @@ from controllers.node import controller as node
 from controllers.node.controller import NodeController
 from controllers.persistent_volume.controller import PersistentVolumeController
 from controllers.persistent_volume.local_class import LocalClassController
+from controllers.persistent_volume.missing_data import MissingDataController
 from controllers.persistent_volume.provisioner import VolumeProvisioner
 from controllers.pod_certificates.controller import PodCertificateController
 from controllers.pod_gc import controller as podgc
@@ -146,6 +147,9 @@ CONTROLLERS: dict[str, Setup] = {
     ),
     "storage-capacity": lambda manager, settings: (
         settings.node_channel and StorageCapacityController(manager, CSIClient(manager, settings.node_channel))
+    ),
+    "missing-volume-data": lambda manager, settings: (
+        settings.node_channel and MissingDataController(manager, CSIClient(manager, settings.node_channel))
     ),
     "ephemeral-volume": lambda manager, _: EphemeralVolumeController(manager),
     "volumesnapshot": lambda manager, settings: (

@@ -371,6 +371,11 @@ _CONTROLLERS: dict[str, list[Row]] = {
         (READ, _STORAGE, "csidrivers csinodes storageclasses"),
         (READ, _CORE, "nodes persistentvolumes"),
     ],
+    "missing-volume-data-controller": [
+        (f"{READ} update", _CORE, "persistentvolumes"),
+        (READ, _STORAGE, "csinodes"),
+        (READ, _CORE, "nodes"),
+    ],
     "volume-snapshot-controller": [
         (f"{READ} create update patch delete", _SNAPSHOT, "volumesnapshotcontents"),
         (f"{READ} update patch", _SNAPSHOT, "volumesnapshots"),

@@ -5,6 +5,7 @@ new                          a matching one                Bind(volume)
 new                          none, class provisions        Provision(provisioner)
 new, WaitForFirstConsumer    -                             Wait until the scheduler has chosen a node
 bound                        its volume was deleted        Lose
+bound                        its node lacks the data       Lose, until the data is back
 """
 
 from __future__ import annotations
@@ -96,6 +97,8 @@ def _keep(claim: VolumeClaim, volume: Volume | None) -> Step:
         return Lose("ClaimLost", f"Bound claim has lost its PersistentVolume {claim.volume}; its data is lost")
     if volume.claim is not None and not volume.belongs_to(claim):
         return Lose("ClaimMisbound", f"PersistentVolume {claim.volume} belongs to another claim")
+    if volume.missing_on:
+        return Lose("ClaimLost", f"node {volume.missing_on} does not have the data of PersistentVolume {claim.volume}")
     return Bind(volume.name)
 
 

@@ -19,6 +19,8 @@ from host.plan.cluster_settings import FLAGS, INIT, ClusterSettings
 if TYPE_CHECKING:
     from host.settings import MachineSettings
 
+RESTORED = "Its objects are as they were saved. The backup has no data of volumes: steer get pvc -A shows lost claims."
+
 
 def _addons(_context: click.Context, parameter: click.Parameter, value: str | None) -> tuple[str, ...]:
     from host.addons import catalog
@@ -116,6 +118,7 @@ def init(
             if addons:
                 addon_commands.apply(chosen, progress, runner, enable=addons)
             if from_backup is not None:
+                click.echo(RESTORED, err=True)
                 # Their packages may be missing on this machine.
                 addon_commands.warn(runner.run(addon_cluster.wait(chosen)))
             config = save_context(ctx, chosen)

@@ -14,6 +14,7 @@ from steer.errors import CommandError
 
 from host.commands.admin import config_path
 from host.commands.errors import explained
+from host.commands.init import RESTORED
 from lab.commands.cluster import existing
 from lab.commands.target import Form, is_local, target_option
 
@@ -57,6 +58,7 @@ def backup(file: Path, name: str) -> None:
         with Progress().step(f"saving the cluster {name!r}, and reading the backup"):
             size = save(file)
         click.echo(f"{file}: {size} bytes")
+        click.echo("It has all objects, the keys and the settings, and no data of volumes, images or logs.", err=True)
 
 
 @click.command(
@@ -97,6 +99,5 @@ def restore(ctx: click.Context, file: Path, name: str | None) -> None:
                 lab, settings = backups.unpack(file, new)
             bring_up(lab, settings, config_path(ctx), progress, runner)
         took = time.monotonic() - progress.started
-        click.echo(
-            f"The cluster {lab.name!r} of {lab.count} nodes is up after {took:.1f} s, as it was saved.", err=True
-        )
+        click.echo(f"The cluster {lab.name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)
+        click.echo(RESTORED, err=True)

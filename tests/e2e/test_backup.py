@@ -11,6 +11,25 @@ from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 
+KEEPER = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: keeper}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers:
+  - name: main
+    image: steersman.local/busybox:1
+    command: [sleep, "3600"]
+    volumeMounts: [{name: data, mountPath: /data}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+"""
+
 
 def test_a_destroyed_cluster_runs_again() -> None:
     with world(nodes=1) as cluster:
@@ -19,9 +38,11 @@ def test_a_destroyed_cluster_runs_again() -> None:
         cluster.steer("apply", "-f", str(EXAMPLE))
         cluster.steer("create", "secret", "generic", "password", "--from-literal", "a=hidden")
         eventually_sync(lambda: len(cluster.pods()) == 3, 60)
+        cluster.steer("apply", "-f", "-", stdin=KEEPER)
+        cluster.steer("wait", "pod/keeper", "--for", "condition=Ready", "--timeout", "60s")
         address = cluster.service_url()
         file = cluster.folder / "backup"
-        cluster.steer("backup", str(file))
+        assert "no data of volumes" in cluster.run("backup", str(file)).err
         assert file.stat().st_mode & 0o77 == 0, "it contains keys"
         assert "already exists" in cluster.run("backup", str(file), *name).err
         assert "exists" in cluster.run("restore", str(file), *name).err
@@ -47,3 +68,10 @@ def test_a_destroyed_cluster_runs_again() -> None:
         assert "Hello from" in eventually_sync(
             lambda: cluster.inside(cluster.lab.nodes[0], "busybox", "wget", "-qO-", address).out, 60
         )
+
+        eventually_sync(lambda: cluster.json("pvc", "data")["status"]["phase"] == "Lost", 90)
+        explained = cluster.run("why", "pvc/data").out
+        assert "node n1 does not have the data" in explained and "steer delete pvc/data pod/keeper" in explained
+        cluster.steer("delete", "pvc/data", "pod/keeper")
+        cluster.steer("apply", "-f", "-", stdin=KEEPER)
+        cluster.steer("wait", "pod/keeper", "--for", "condition=Ready", "--timeout", "60s")

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from steersman.rules.conditions import condition
-from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, SELECTED_NODE, claims_in
+from steersman.rules.volumes.persistent_volumes import DATA_MISSING, DEFAULT_CLASS, SELECTED_NODE, claims_in
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, format_event, join_names, newest
 from steer.why.lost_nodes import stranded_volumes
@@ -34,13 +34,7 @@ def diagnose_claim(facts: Facts[PersistentVolumeClaim]) -> Explanation:
         used = f", used by {join_names(names)}" if users else ", not used by any pod"
         return diagnose(facts, name, f"is bound to {claim.spec.volume_name}{used}", findings, good=not any(findings))
     if phase == "Lost":
-        findings.append(
-            Finding(
-                f"the volume {claim.spec.volume_name} no longer exists",
-                (),
-                ("the data is no longer available to the cluster",),
-            )
-        )
+        findings.append(_lost(facts, names))
     elif claim.spec.volume_name:
         details = _details(facts, "FailedBinding", "VolumeMismatch")
         advice = (f"steer describe pv {claim.spec.volume_name}",)
@@ -48,6 +42,26 @@ def diagnose_claim(facts: Facts[PersistentVolumeClaim]) -> Explanation:
     else:
         findings.append(_unbound(facts, users))
     return diagnose(facts, name, f"is {phase}", findings, good=False)
+
+
+def _lost(facts: Facts[PersistentVolumeClaim], users: Sequence[str]) -> Finding:
+    claim, volume = facts.obj, facts.volumes.get(facts.obj.metadata.name)
+    node = volume.metadata.annotations.get(DATA_MISSING) if volume is not None else None
+    if not node:
+        return Finding(
+            f"the volume {claim.spec.volume_name} no longer exists",
+            (),
+            ("the data is no longer available to the cluster",),
+        )
+    objects = " ".join((f"pvc/{claim.metadata.name}", *(f"pod/{name}" for name in users)))
+    return Finding(
+        f"node {node} does not have the data of volume {claim.spec.volume_name}",
+        ("the cluster was restored from a backup without volume data, or the node has a new disk",),
+        (
+            f"if the old disk of {node} exists, put it back; the claim is then bound again",
+            f"for an empty volume: steer delete {objects} -n {claim.metadata.namespace}; then create it again",
+        ),
+    )
 
 
 def _details(facts: Facts[PersistentVolumeClaim], *reasons: str) -> tuple[str, ...]:

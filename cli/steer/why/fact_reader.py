@@ -88,7 +88,8 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
         facts = replace(facts, missing=missing_gateways, unavailable=there)
     if kind.kind in ("Pod", "Job", *WORKLOADS):
         facts = replace(facts, lacks_kube_api=await is_kube_api_enabled(api) is False)
-    if not all(map(is_ready, facts.nodes)):
+    is_lost_claim = kind.kind == "PersistentVolumeClaim" and obj.status.phase == "Lost"
+    if is_lost_claim or not all(map(is_ready, facts.nodes)):
         volumes = await _or_nothing(api.persistentvolumes.list())
         bound = {each.spec.claim_ref.name: each for each in volumes if _is_bound_in(each, namespace)}
         facts = replace(facts, volumes=bound)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from steersman import errors
 from steersman.client import Api
+from steersman.rules.volumes.persistent_volumes import DATA_MISSING
 
 from tests.controllers.persistent_volume.objects import claim, storage_class, volume
 from tests.support.controllers.volumes import is_claim, phase_of_claim, told
@@ -78,6 +79,15 @@ async def test_a_claim_whose_volume_is_deleted_is_lost(running: Api) -> None:
     await running.persistentvolumes.update(protected)
     await eventually(lambda: is_claim(running, "data", "Lost"))
     assert await eventually(lambda: told(running, "data", "ClaimLost"))
+
+
+async def test_a_claim_is_lost_only_as_long_as_the_data_of_its_volume_is_missing(running: Api) -> None:
+    await running.persistentvolumes.create(volume("disk"))
+    await running.persistentvolumeclaims.create(claim("data"))
+    await eventually(lambda: is_claim(running, "data", "Bound"))
+    for node, phase in (("n1", "Lost"), (None, "Bound")):
+        await running.persistentvolumes.patch("disk", {"metadata": {"annotations": {DATA_MISSING: node}}})
+        await eventually(lambda phase=phase: is_claim(running, "data", phase))
 
 
 async def test_a_volume_with_the_policy_recycle_is_kept_with_a_reason(running: Api) -> None:

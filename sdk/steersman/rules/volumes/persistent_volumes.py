@@ -25,6 +25,8 @@ ClaimKey = tuple[str, str]
 
 BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
 BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
+# On a volume that its node does not have; the value is the node.
+DATA_MISSING = "steersman.io/data-missing-on"
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 # On a claim: the provisioner that is asked for its volume. On a volume: the provisioner that made it and deletes it.
 PROVISIONER, PROVISIONED_BY = "volume.kubernetes.io/storage-provisioner", "pv.kubernetes.io/provisioned-by"
@@ -121,6 +123,7 @@ class Volume:
         available: whether its phase is Available.
         deleting: whether it is being deleted.
         device: how a CSI driver counts it, or None.
+        missing_on: the node that should have its data and does not; empty: none.
     """
 
     name: str
@@ -137,6 +140,7 @@ class Volume:
     available: bool = True
     deleting: bool = False
     device: Device | None = None
+    missing_on: str = ""
 
     def belongs_to(self, claim: VolumeClaim) -> bool:
         """Return whether the volume's claimRef names a claim."""
@@ -255,6 +259,7 @@ def volume_of(message: PersistentVolume) -> Volume:
         available=message.status.phase == "Available",
         deleting=metadata.HasField("deletion_timestamp"),
         device=device,
+        missing_on=metadata.annotations.get(DATA_MISSING, ""),
     )
 
 
