@@ -14,7 +14,7 @@ from steersman.core.v1.references_pb2 import ObjectReference
 from steersman.rules.conditions import job_end
 from steersman.rules.validation.workloads.cron import ScheduleError
 
-from controllers.cron_job.schedule import MISSED_MAX, Due, Schedule
+from component_base.cron_schedule import MISSED_MAX, Due, Schedule
 
 if TYPE_CHECKING:
     from steersman.batch.v1 import CronJob, CronJobStatus

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from steersman.rules.validation.workloads.cron import ScheduleError
 
-from controllers.cron_job.schedule import MISSED_MAX, Schedule
+from component_base.cron_schedule import MISSED_MAX, Schedule
 
 
 def at(text: str) -> datetime:
