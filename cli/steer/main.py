@@ -73,7 +73,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
 # Commands of the server distribution, installed as entry points of this group.
 GROUP = "steersman.commands"
 OTHERS: dict[str, str] = {
-    "addons": "List, enable and disable addons: ingress, metrics, dashboard, kube-api",
+    "addons": "List, enable and disable addons: ingress, metrics, dashboard, kube-api, backup",
     "backup": "Save the objects and keys of a cluster, without volume data",
     "certificates": "List and renew the certificates of a local cluster",
     "doctor": "Check this machine and the cluster, and name remedies",

@@ -10,7 +10,7 @@ from typing import Any
 from steersman._client import xds
 
 from host import requirements
-from host.addons import dashboard, kube_api
+from host.addons import backup, dashboard, kube_api
 from host.errors import ClusterError
 from host.plan.common_flags import APISERVER_PORT, python, tls
 from host.plan.control_plane import ControlPlane
@@ -124,6 +124,13 @@ def _balancer(settings: AddonSettings) -> list[dict[str, Any]]:
 ADDONS = {
     addon.name: addon
     for addon in (
+        Addon(
+            backup.NAME,
+            "Backups of the data of volumes with restic, by schedule, and their restore",
+            Path("/usr/bin/restic"),
+            "apt install restic",
+            objects=lambda _: backup.objects(),
+        ),
         Addon(
             "dashboard",
             "The cluster in a web browser, for users with tokens",

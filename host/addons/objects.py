@@ -47,7 +47,8 @@ async def write(api: Api, initial: Sequence[Manifest], former: Sequence[Manifest
         for obj in map(codec.decode_object, wanted):
             await api.resource(type(obj)).apply(obj, field_manager=MANAGER, force=True)
         for data in former:
-            if _name(data) not in map(_name, wanted):
+            # Deleting a definition would delete the users' objects.
+            if data["kind"] != "CustomResourceDefinition" and _name(data) not in map(_name, wanted):
                 kind, namespace, name = _name(data)
                 with suppress(errors.NotFound):
                     await api.resource(kinds.by_api(data["apiVersion"], kind)).delete(name, namespace=namespace)
@@ -61,4 +62,4 @@ async def write(api: Api, initial: Sequence[Manifest], former: Sequence[Manifest
 
 
 def _name(data: Manifest) -> tuple[str, str, str]:
-    return data["kind"], data["metadata"]["namespace"], data["metadata"]["name"]
+    return data["kind"], data["metadata"].get("namespace", ""), data["metadata"]["name"]

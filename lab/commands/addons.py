@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @click.group()
 def addons() -> None:
-    """List, enable and disable addons: ingress, metrics, the dashboard and kube-api.
+    """List, enable and disable addons: ingress, metrics, the dashboard, kube-api and backup.
 
     They are those of a local cluster, or of the cluster of several machines of which this computer is a control plane.
     """

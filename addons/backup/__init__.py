@@ -1,0 +1,13 @@
+"""Backups of the data of volumes with restic (docs/backups.md).
+
+definitions.yaml   the kinds
+model.py           their fields, and the tasks and results of movers, as types
+plan.py            the decisions: groups of claims, selection, order, retention. Pure.
+backups.py         the controller of Backups
+restores.py        the controller of Restores
+schedules.py       the controller of BackupSchedules
+custom_objects.py  reads and writes the objects of the kinds
+workspace.py       the temporary objects of one Backup or Restore
+mover_pod.py       the pod of a mover
+mover.py           the program in that pod, which runs restic
+"""

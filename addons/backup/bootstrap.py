@@ -1,0 +1,54 @@
+"""Wires the controllers of the backup addon."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+from google.protobuf.message import Message
+from steersman.client import connect
+from steersman.config import ConfigError
+from steersman.controller.informer import Key
+from steersman.controller.manager import Manager
+from steersman.controller.program import run_until
+from steersman.custom_resources import discovery
+from steersman.messages import codec
+from steersman.server.run import StartError
+
+from addons.backup.backups import BackupController
+from addons.backup.custom_objects import CustomClients
+from addons.backup.model import GROUP, SCHEDULE_LABEL
+from addons.backup.mover_pod import MoverSettings
+from addons.backup.restores import RestoreController
+from addons.backup.schedules import ScheduleController
+
+
+async def add_controllers(manager: Manager, settings: MoverSettings) -> None:
+    """Add the controllers to a manager. Raises StartError if the cluster lacks the kinds."""
+    api, clock = manager.api, manager.clock
+    try:
+        clients = CustomClients(api, {each.kind: each for each in await discovery.load(api) if each.group == GROUP})
+    except KeyError as error:
+        raise StartError(f"the cluster lacks the kind {error}; steer addons enable backup") from error
+    backup = clients.backups.kind.message
+    manager.reconciler(backup, workers=1)(BackupController(api, clients, settings, clock).reconcile)
+    manager.reconciler(clients.restores.kind.message)(RestoreController(api, clients, settings, clock).reconcile)
+    schedules = ScheduleController(clients, clock)
+    manager.reconciler(clients.schedules.kind.message, watches={backup: _schedule_of})(schedules.reconcile)
+
+
+def _schedule_of(old: Message | None, new: Message | None) -> list[Key]:
+    labels = [codec.encode(each)["metadata"].get("labels", {}) for each in (old, new) if each is not None]
+    return [Key("", each[SCHEDULE_LABEL]) for each in labels if SCHEDULE_LABEL in each]
+
+
+async def serve(config: Path | None, settings: MoverSettings, stop: asyncio.Event) -> None:
+    """Run until `stop` is set. Raises StartError."""
+    try:
+        api = connect(config)
+    except ConfigError as error:
+        raise StartError(str(error)) from error
+    async with api:
+        manager = Manager(api, "backup")
+        await add_controllers(manager, settings)
+        await run_until(manager, stop)

@@ -1,0 +1,211 @@
+# All kinds are cluster-scoped, and no default role but cluster-admin has them: a repository holds the data of all namespaces.
+apiVersion: v1
+kind: List
+items:
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: backuprepositories.backup.steersman.io}
+  spec:
+    group: backup.steersman.io
+    scope: Cluster
+    names: {kind: BackupRepository, plural: backuprepositories, singular: backuprepository}
+    versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      additionalPrinterColumns:
+      - {name: ID, type: string, jsonPath: .status.id}
+      - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+      schema:
+        openAPIV3Schema:
+          description: A repository of restic. The first backup creates it.
+          type: object
+          required: [spec]
+          properties:
+            spec:
+              type: object
+              required: [secretName]
+              x-kubernetes-validations:
+              - rule: "(has(self.directory) ? 1 : 0) + (has(self.sftp) ? 1 : 0) + (has(self.s3) ? 1 : 0) == 1"
+                message: set exactly one of directory, sftp and s3
+              properties:
+                secretName:
+                  description: Secret in kube-system with the key password; for SFTP also ssh-privatekey and known_hosts, for S3 access-key-id and secret-access-key.
+                  type: string
+                  minLength: 1
+                directory: {description: An existing directory that is the same on all nodes., type: string, pattern: "^/."}
+                sftp:
+                  type: object
+                  required: [host, user, path]
+                  properties:
+                    host: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9.:-]*$"}
+                    port: {type: integer, minimum: 1, maximum: 65535}
+                    user: {type: string, pattern: "^[A-Za-z0-9_][A-Za-z0-9_.-]*$"}
+                    path: {type: string, minLength: 1}
+                s3:
+                  type: object
+                  required: [url]
+                  properties:
+                    url: {description: "The server, the bucket and an optional prefix: https://HOST/BUCKET/PREFIX.", type: string, pattern: "^https?://[^/@]+/."}
+            status:
+              type: object
+              properties:
+                id: {description: ID of the repository at the first backup. Any other repository is refused., type: string}
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: backups.backup.steersman.io}
+  spec:
+    group: backup.steersman.io
+    scope: Cluster
+    names: {kind: Backup, plural: backups, singular: backup}
+    versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      additionalPrinterColumns: &columns
+      - {name: Status, type: string, jsonPath: .status.phase}
+      - {name: Claims, type: string, jsonPath: .status.progress}
+      - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+      - {name: Message, type: string, jsonPath: .status.message}
+      schema:
+        openAPIV3Schema:
+          description: One backup of the data of claims. Deleting the object leaves the data in the repository.
+          type: object
+          required: [spec]
+          properties:
+            spec:
+              type: object
+              required: [repository]
+              x-kubernetes-validations:
+              - {rule: self == oldSelf, message: the spec cannot change; create another Backup}
+              properties:
+                repository: &repository {description: Name of the BackupRepository., type: string, minLength: 1}
+                namespaces: &namespaces
+                  description: The namespaces whose claims are saved; by default all.
+                  type: array
+                  items: {type: string, minLength: 1}
+                timeoutSeconds: &timeout
+                  description: Time for a command in a pod, and for a step until restic runs. Copying has no limit.
+                  type: integer
+                  minimum: 1
+                  default: 600
+            status: &status
+              type: object
+              properties:
+                phase: {type: string}
+                message: {type: string}
+                progress: {description: Claims that are done and all claims., type: string}
+                stepStartTime: {type: string}
+                completionTime: {type: string}
+                conditions:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      type: {type: string}
+                      status: {type: string}
+                claims:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace: {type: string}
+                      name: {type: string}
+                      group: {description: Claims that share a pod have the same number., type: integer}
+                      phase: {type: string}
+                      message: {type: string}
+                      size: {type: string}
+                      storageClassName: {type: string}
+                      accessModes: {type: array, items: {type: string}}
+                      labels: {type: object, additionalProperties: {type: string}}
+                      snapshot: {description: ID of the snapshot of restic., type: string}
+                      target: {description: Name of the restored claim., type: string}
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: restores.backup.steersman.io}
+  spec:
+    group: backup.steersman.io
+    scope: Cluster
+    names: {kind: Restore, plural: restores, singular: restore}
+    versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      additionalPrinterColumns: *columns
+      schema:
+        openAPIV3Schema:
+          description: Creates claims with the data of a backup. It never changes an existing claim.
+          type: object
+          required: [spec]
+          properties:
+            spec:
+              type: object
+              required: [repository, backup, namespace]
+              x-kubernetes-validations:
+              - {rule: self == oldSelf, message: the spec cannot change; create another Restore}
+              properties:
+                repository: *repository
+                backup: {description: Name of the backup in the repository. Its object need not exist., type: string, minLength: 1}
+                namespace: {description: The namespace that the claims had., type: string, minLength: 1}
+                claims:
+                  description: The claims to restore; by default all of the namespace.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [name]
+                  items:
+                    type: object
+                    required: [name]
+                    properties:
+                      name: {type: string, minLength: 1}
+                      target: {description: Name of the new claim; by default the same., type: string, minLength: 1}
+                targetNamespace: {description: Namespace of the new claims; by default the same., type: string, minLength: 1}
+                storageClassName: {description: Class of the new claims; by default the same., type: string, minLength: 1}
+                nodeSelector: {description: Labels of the nodes for the new volumes., type: object, additionalProperties: {type: string}}
+                timeoutSeconds: *timeout
+            status: *status
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: backupschedules.backup.steersman.io}
+  spec:
+    group: backup.steersman.io
+    scope: Cluster
+    names: {kind: BackupSchedule, plural: backupschedules, singular: backupschedule}
+    versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      additionalPrinterColumns:
+      - {name: Schedule, type: string, jsonPath: .spec.schedule}
+      - {name: Keep, type: integer, jsonPath: .spec.keep}
+      - {name: Last-Success, type: date, jsonPath: .status.lastSuccessfulTime}
+      - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+      - {name: Message, type: string, jsonPath: .status.message}
+      schema:
+        openAPIV3Schema:
+          description: Creates Backups at set times, and deletes old ones with their data.
+          type: object
+          required: [spec]
+          x-kubernetes-validations:
+          - {rule: size(self.metadata.name) <= 63, message: "the name is the value of a label, so it has at most 63 characters"}
+          properties:
+            spec:
+              type: object
+              required: [schedule, repository]
+              properties:
+                schedule: {description: The times as in a CronJob., type: string}
+                timeZone: {description: Time zone of the schedule; by default UTC., type: string}
+                suspend: {description: Neither start nor delete backups., type: boolean}
+                keep: {description: Number of completed backups to keep; by default all., type: integer, minimum: 1}
+                repository: *repository
+                namespaces: *namespaces
+                timeoutSeconds: *timeout
+            status:
+              type: object
+              properties:
+                lastScheduleTime: {type: string}
+                lastSuccessfulTime: {type: string}
+                message: {type: string}

@@ -1,0 +1,127 @@
+"""The decisions of backups, restores and retention."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from steersman.core.v1 import PersistentVolumeClaim, Pod
+from steersman.messages import codec
+
+from addons.backup import plan
+from addons.backup.model import COMMAND_ANNOTATION, OWNER_LABEL, StepFailed
+
+
+def claim(name: str, phase: str = "Bound", mode: str = "Filesystem", **metadata: Any) -> PersistentVolumeClaim:
+    data = {
+        "metadata": {"name": name, "namespace": "shop", **metadata},
+        "spec": {"volumeMode": mode},
+        "status": {"phase": phase, "capacity": {"storage": "1Gi"}},
+    }
+    return codec.decode(PersistentVolumeClaim, data)
+
+
+def pod(*claims: str, namespace: str = "shop") -> Pod:
+    volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]
+    return codec.decode(Pod, {"metadata": {"namespace": namespace}, "spec": {"volumes": volumes}})
+
+
+def entry(name: str, phase: str = "Completed") -> Any:
+    return {"namespace": "shop", "name": name, "group": 1, "phase": phase, "message": "why"}
+
+
+@pytest.mark.parametrize(
+    ("pods", "groups"),
+    [
+        ([], [1, 2, 3, 4]),
+        ([pod("a", "c", "missing")], [1, 2, 1, 4]),
+        ([pod("c", "d"), pod("a", "b"), pod("b", "d")], [1, 1, 1, 1]),
+        ([pod("a", "b", namespace="other")], [1, 2, 3, 4]),
+    ],
+)
+def test_claims_that_pods_connect_form_one_group(pods: list[Pod], groups: list[int]) -> None:
+    assert [each["group"] for each in plan.claims_to_back_up(map(claim, "abcd"), pods)] == groups
+
+
+@pytest.mark.parametrize(
+    ("given", "phases"),
+    [
+        (claim("a"), ["Pending"]),
+        (claim("a", "Pending"), ["Skipped"]),
+        (claim("a", ownerReferences=[{"kind": "Pod"}]), ["Skipped"]),
+        (claim("a", "Lost"), ["Failed"]),
+        (claim("a", mode="Block"), ["Failed"]),
+        (claim("a", namespace="kube-system", labels={OWNER_LABEL: "1"}), []),
+        (claim("a", labels={OWNER_LABEL: "1"}), ["Pending"]),
+    ],
+)
+def test_data_that_cannot_be_saved_is_a_failure(given: PersistentVolumeClaim, phases: list[str]) -> None:
+    assert [each["phase"] for each in plan.claims_to_back_up([given], [])] == phases
+
+
+@pytest.mark.parametrize(
+    ("phases", "result"),
+    [
+        ("Completed Skipped", "Completed"),
+        ("Completed Failed", "PartiallyFailed"),
+        ("Failed Skipped", "Failed"),
+        ("Skipped", "Failed"),
+        ("", "Failed"),
+    ],
+)
+def test_a_backup_is_completed_only_with_data_and_without_failures(phases: str, result: str) -> None:
+    assert plan.outcome([entry("a", phase) for phase in phases.split()])[0] == result
+
+
+@pytest.mark.parametrize("text", ["sync", "[]", '"sync"', "[1]", "[" * 100_000], ids=range(5))
+def test_an_invalid_command_is_refused_with_an_example(text: str) -> None:
+    with pytest.raises(StepFailed, match=r"expected e\.g\."):
+        plan.command_of(Pod(metadata={"annotations": {COMMAND_ANNOTATION: text}}))
+
+
+@pytest.mark.parametrize(("phase", "other"), [("Running", "b"), ("Deleting", "b"), ("Pending", ""), ("Failed", "")])
+def test_one_backup_writes_to_a_repository_at_a_time(phase: str, other: str) -> None:
+    assert plan.blocker("a", [("a", "Pending"), ("b", phase)]) == other
+
+
+@pytest.mark.parametrize(
+    ("spec", "message"),
+    [
+        ({"namespace": "shoq"}, "no claims of the namespace shoq; it has shop"),
+        ({}, "the backup of shop/c failed"),
+        ({"claims": [{"name": "x"}]}, "no claim shop/x; it has a, b, c"),
+        ({"claims": [{"name": "a", "target": "b"}, {"name": "b"}]}, "2 claims have the target b"),
+    ],
+)
+def test_a_restore_that_would_be_incomplete_is_refused(spec: Any, message: str) -> None:
+    wanted: Any = {"namespace": "shop", **spec}
+    with pytest.raises(StepFailed, match=message):
+        plan.claims_to_restore(wanted, [entry("a"), entry("b"), entry("c", "Failed")])
+
+
+def test_a_restore_gives_claims_another_name_and_class() -> None:
+    spec: Any = {"namespace": "shop", "claims": [{"name": "a", "target": "z"}], "storageClassName": "fast"}
+    [found] = plan.claims_to_restore(spec, [entry("a"), entry("b")])
+    assert (found["name"], found["target"], found["storageClassName"]) == ("a", "z", "fast")
+
+
+@pytest.mark.parametrize(
+    ("phases", "keep", "names"),
+    [
+        ("Completed Completed Completed", None, ""),
+        ("Completed Completed Completed", 2, "a"),
+        ("Completed Running Pending", 1, ""),
+        ("Completed Failed Failed PartiallyFailed", 1, "b"),
+    ],
+)
+def test_only_a_newer_backup_of_the_same_outcome_expires_one(phases: str, keep: int | None, names: str) -> None:
+    assert plan.expired(list(zip("abcd", phases.split(), strict=False)), keep) == list(names)
+
+
+@pytest.mark.parametrize(
+    ("phases", "names"),
+    [("Completed Completed Failed Failed", "b"), ("Completed Failed Completed", ""), ("Failed", "")],
+)
+def test_the_last_copy_of_a_claim_that_fails_is_kept(phases: str, names: str) -> None:
+    backups = [(name, [entry("data", phase)]) for name, phase in zip("abcd", phases.split(), strict=False)]
+    assert plan.last_copies(backups) == set(names)
