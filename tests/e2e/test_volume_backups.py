@@ -120,6 +120,9 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     phase, message = run(made, "Backup", "refused")
     assert (phase, "the command in pod db ended with code 1" in message) == ("Failed", True)
     shell(made, "db", "rm /b/refuse")
+    # The results of movers exceed the 16 KiB at which the runtime splits the lines of a log.
+    labels = {f"label-{number}": "x" * 60 for number in range(300)}
+    made.steer("label", "pvc", "data", *map("=".join, labels.items()))
 
     def interrupt(kind: str, name: str) -> None:
         """Kill the controller once the run has a temporary claim."""
@@ -129,6 +132,11 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
 
     apply(made, "Backup", "monday", repository="main", namespaces=["default"])
     interrupt("backup", "monday")
+    made.steer("wait", "backup/monday", "--for", "condition=Complete")
+    changed = made.run("patch", "backup", "monday", "--type", "merge", "-p", '{"spec": {"repository": "other"}}')
+    assert "the spec cannot change" in changed.err
+    two_places = '{"spec": {"sftp": {"host": "127.0.0.1", "user": "a", "path": "/"}}}'
+    assert "exactly one of" in made.run("patch", "backuprepository", "main", "--type", "merge", "-p", two_places).err
     saved = shell(made, "db", LISTING)
     source = {"backup": "monday", "namespace": "default"}
     assert "default/data exists and is never overwritten" in run(made, "Restore", "over", **source)[1]
@@ -142,6 +150,7 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     wait_for_cleanup(made)
     start_pod(made, "copy", "data-2", "log-2")
     assert shell(made, "copy", LISTING) == saved
+    assert made.json("pvc", "data-2")["metadata"]["labels"] == labels
 
     pack = max((each for each in (tmp_path / "data").rglob("*") if each.is_file()), key=lambda it: it.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
