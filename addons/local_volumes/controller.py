@@ -25,6 +25,8 @@ T = TypeVar("T")
 TOPOLOGY = "topology.local.steersman/node"
 # How long the deletion of a volume waits for its release.
 RELEASE_S = 5.0
+# Pods that are not root can write, as with the local-path provisioner of k3s and kind.
+NEW_VOLUME_MODE = 0o777
 _RPC = csi.ControllerServiceCapability.RPC
 _CAPABILITIES = (
     _RPC.CREATE_DELETE_VOLUME,
@@ -91,7 +93,7 @@ class Controller:
             with image.open("ab") as file:
                 file.truncate(size)
             if source is None:
-                file_systems.make(kind, image)
+                file_systems.make(kind, image, root_mode=NEW_VOLUME_MODE)
 
         self._pool.volumes.create(record, fill)
         return record

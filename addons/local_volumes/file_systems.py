@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import stat
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
@@ -40,13 +41,21 @@ def run(*command: str | Path, accepted: Sequence[int] = (0,)) -> None:
         raise FileSystemError(f"{command[0]}: {(done.stderr.strip() or done.stdout.strip())[-500:]}")
 
 
-def make(kind: str, image: Path) -> None:
-    """Make a file system in a new, empty image."""
+def make(kind: str, image: Path, *, root_mode: int = 0o755) -> None:
+    """Make a file system in a new, empty image. Its root directory belongs to root, and has the permissions given."""
     if kind == XFS:
-        run("mkfs.xfs", "-q", "-K", "-s", f"size={SECTOR_BYTES}", "-m", "reflink=1", image)
+        # A prototype file of mkfs.xfs: two unused lines, the root directory, and the end of its entries.
+        prototype = image.with_suffix(".prototype")
+        prototype.write_text(f"unused\n0 0\nd--{root_mode:03o} 0 0\n$\n")
+        try:
+            run("mkfs.xfs", "-q", "-K", "-s", f"size={SECTOR_BYTES}", "-m", "reflink=1", "-p", prototype, image)
+        finally:
+            prototype.unlink()
     elif kind == EXT4:
         lazy = "lazy_itable_init=1,lazy_journal_init=1,nodiscard"
         run("mkfs.ext4", "-q", "-F", "-b", str(SECTOR_BYTES), "-m", "0", "-E", lazy, image)
+        # Debian 12's mkfs.ext4 has no option for the mode.
+        run("debugfs", "-w", "-R", f"set_inode_field / mode 0{stat.S_IFDIR | root_mode:o}", image)
 
 
 def mount(kind: str, device: LoopDevice, target: Path, options: Sequence[str] = ()) -> None:

@@ -163,7 +163,7 @@ def _size(folder: Path, wanted: int, present: int, allocated: int) -> int:
 
 
 def _check_requirements() -> None:
-    for program, package in (("mkfs.xfs", "xfsprogs"), ("mkfs.ext4", "e2fsprogs")):
+    for program, package in (("mkfs.xfs", "xfsprogs"), ("mkfs.ext4", "e2fsprogs"), ("debugfs", "e2fsprogs")):
         if shutil.which(program) is None:
             raise PoolError(f"{program} is missing: install the package {package}")
     if XFS not in Path("/proc/filesystems").read_text().split() and not _loads_module(XFS):

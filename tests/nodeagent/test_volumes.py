@@ -230,6 +230,14 @@ async def test_a_container_has_a_block_device(storage: Storage) -> None:
     await cluster.until(lambda: waits(cluster, "wrong", "use volumeDevices"))
 
 
+async def test_a_pod_without_root_and_fs_group_writes_to_a_new_volume(storage: Storage) -> None:
+    cluster = storage.cluster
+    await storage.claim("data")
+    await cluster.apply(manifest("user", "data", security="{runAsUser: 1000, runAsGroup: 1000}"))
+    await cluster.ready("user")
+    assert await cluster.exec("user", "sh", "-c", "touch /data/new; stat -c %u /data/new") == "1000\n"
+
+
 async def test_a_process_without_root_rights_can_write(storage: Storage) -> None:
     cluster = storage.cluster
     await storage.claim("data")

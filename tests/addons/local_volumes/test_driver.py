@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import stat
 import subprocess
 import sys
 import threading
@@ -95,6 +96,24 @@ def test_a_volume_keeps_its_files_and_has_a_real_size(driver: Driver) -> None:
     again = Staged(driver, volume.volume_id, mounted())
     assert (again.target / "file").read_text() == "kept"
     again.end()
+
+
+@pytest.mark.parametrize("mib", [300, 20], ids=["xfs", "ext4"])
+def test_a_new_volume_is_writable_for_all_users_until_its_mode_is_changed(driver: Driver, mib: int) -> None:
+    volume = driver.create("a", mib)
+    staged = Staged(driver, volume.volume_id, mounted())
+    fresh = staged.target.stat()
+    staged.target.chmod(0o755)
+    staged.end()
+    assert (stat.filemode(fresh.st_mode), fresh.st_uid, fresh.st_gid) == ("drwxrwxrwx", 0, 0)
+    source = csi.VolumeContentSource()
+    source.volume.volume_id = volume.volume_id
+    for each in (driver.create("a", mib), driver.create("clone", mib, volume_content_source=source)):
+        staged = Staged(driver, each.volume_id, mounted())
+        mode = stat.filemode(staged.target.stat().st_mode)
+        staged.end()
+        assert mode == "drwxr-xr-x"
+    assert not (driver.root / "pool").stat().st_mode & stat.S_IWOTH
 
 
 def test_every_call_can_be_repeated(driver: Driver) -> None:
@@ -296,7 +315,9 @@ def test_a_driver_killed_at_any_moment_leaves_nothing_half_done(driver: Driver, 
     for entry in driver.call("Controller", "ListVolumes").entries:
         staged = Staged(driver, entry.volume.volume_id, mounted())
         (staged.target / "file").write_text("usable")
+        mode = stat.S_IMODE(staged.target.stat().st_mode)
         staged.end()
+        assert mode == 0o777
 
 
 def test_a_node_without_the_programs_says_what_is_missing(tmp_path: Path) -> None:
