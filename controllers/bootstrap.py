@@ -12,6 +12,7 @@ from steersman import kinds
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.controller.manager import Manager
 from steersman.core.v1.replication_controller_pb2 import ReplicationController
+from steersman.rules.volumes.nfs_volumes import Export
 
 from component_base.node_channels import NodeChannel
 from controllers import event_ttl
@@ -38,6 +39,7 @@ from controllers.horizontal_pod_autoscaler.queried_metrics import QueriedMetrics
 from controllers.job.controller import JobController
 from controllers.job.orphans import JobOrphans
 from controllers.namespace.controller import NamespaceController
+from controllers.nfs_class import NFSClassController
 from controllers.node import controller as node
 from controllers.node.controller import NodeController
 from controllers.persistent_volume.controller import PersistentVolumeController
@@ -79,6 +81,7 @@ class ControllerSettings:
         signer: signs certificates for nodes; None: signing is disabled.
         certificates: directory with the certificates and CAs of this machine to renew; None: renewal is disabled.
         disabled: names of disabled control loops in `CONTROLLERS`.
+        nfs: export for the storage class `nfs`; None: the class is not created.
     """
 
     node: node.NodeSettings
@@ -91,6 +94,7 @@ class ControllerSettings:
     signer: CertificateSigner | None = None
     certificates: Path | None = None
     disabled: frozenset[str] = frozenset()
+    nfs: Export | None = None
 
 
 NAME = "kube-controller-manager"
@@ -157,6 +161,7 @@ CONTROLLERS: dict[str, Setup] = {
         settings.node_channel and Snapshotter(manager, CSIClient(manager, settings.node_channel)),
     ),
     "local-storage-class": lambda manager, _: LocalClassController(manager),
+    "nfs-storage-class": lambda manager, settings: settings.nfs and NFSClassController(manager, settings.nfs),
     "volume-protection": lambda manager, _: StorageProtection(manager),
     "root-ca-certificate-publisher": lambda manager, settings: (
         settings.root_ca and RootCAPublisher(manager, settings.root_ca)

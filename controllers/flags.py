@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from steersman.controller import election_flags
+from steersman.rules.volumes.nfs_volumes import Export
 from steersman.server import flags
 from steersman.server.run import StartError
 
@@ -58,9 +59,22 @@ def parser() -> argparse.ArgumentParser:
     result.add_argument_group("events").add_argument(
         "--event-ttl", type=float, default=3600.0, metavar="S", help="seconds for which events are kept"
     )
+    result.add_argument_group("volumes").add_argument(
+        "--nfs",
+        type=_export,
+        metavar="SERVER:/PATH",
+        help="export of an NFS server for the storage class nfs, which is created if it is missing",
+    )
     _add_certificate_flags(result.add_argument_group("certificates"))
     election_flags.add(result)
     return result
+
+
+def _export(text: str) -> Export:
+    try:
+        return Export.parse(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def _add_node_flags(group: argparse._ArgumentGroup) -> None:
@@ -231,6 +245,7 @@ def settings(arguments: argparse.Namespace) -> ControllerSettings:
         signer=_signer(arguments),
         certificates=arguments.certificates_dir,
         disabled=_disabled(arguments.controllers, list(CONTROLLERS)),
+        nfs=arguments.nfs,
     )
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import csi
 import grpc
 from csi import csi_pb2, registration_pb2
 from google.protobuf.message import Message
@@ -21,9 +22,10 @@ from steersman.server.service_handler import handler_of
 
 from addons.local_volumes.controller import Controller
 from addons.local_volumes.file_systems import FileSystemError
-from addons.local_volumes.identity import Identity
 from addons.local_volumes.node import Node
 from addons.local_volumes.pool import Pool, PoolError
+from addons.nfs_volumes import bootstrap as nfs_volumes
+from component_base.csi_identity import Identity
 
 log = get_logger(__name__)
 
@@ -31,7 +33,13 @@ log = get_logger(__name__)
 THREADS = 16
 RETRY_S = 30.0
 STOP_GRACE_S = 2.0
-SOCKET = "local.sock"
+NAME, SOCKET = "local.steersman", "local.sock"
+_Service, _Expansion = csi.PluginCapability.Service, csi.PluginCapability.VolumeExpansion
+_CAPABILITIES = (
+    csi.PluginCapability(service=_Service(type=_Service.CONTROLLER_SERVICE)),
+    csi.PluginCapability(service=_Service(type=_Service.VOLUME_ACCESSIBILITY_CONSTRAINTS)),
+    csi.PluginCapability(volume_expansion=_Expansion(type=_Expansion.ONLINE)),
+)
 
 
 @dataclass(frozen=True)
@@ -81,20 +89,24 @@ class InThreads:
 
 
 async def serve(settings: DriverSettings, stop: asyncio.Event) -> None:
-    """Serve until `stop` is set. Volumes stay mounted.
+    """Serve the drivers for local and for NFS volumes until `stop` is set. Volumes stay mounted."""
+    async with nfs_volumes.serving(settings.node_name, settings.root / "nfs", settings.registrations):
+        await _serve_pool(settings, stop)
 
-    Without the kernel's support or disk space this waits, because the rest of the node works without volumes.
-    """
+
+async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
+    """Serve local volumes. Without the kernel's support or disk space this waits: the node works without them."""
     pool = await _open_pool(settings, stop)
     if pool is None:
         return
     threads = ThreadPoolExecutor(THREADS, "csi")
     controller, node = Controller(pool, settings.node_name), Node(pool, settings.node_name)
+    identity = Identity(NAME, _CAPABILITIES)
     services = csi_pb2.DESCRIPTOR.services_by_name
     server = GrpcServer(
         [
-            handler_of(registration_pb2.DESCRIPTOR.services_by_name["Registration"], Identity()),
-            handler_of(services["Identity"], Identity()),
+            handler_of(registration_pb2.DESCRIPTOR.services_by_name["Registration"], identity),
+            handler_of(services["Identity"], identity),
             handler_of(services["Controller"], InThreads(controller, threads)),
             handler_of(services["Node"], InThreads(node, threads)),
         ],

@@ -31,7 +31,10 @@ def _bytes(text: str) -> int:
 
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
-    text = "Serves volumes on the disk of this node, with real sizes, growth, snapshots and clones (local.steersman)."
+    text = (
+        "Serves volumes on the disk of this node, with real sizes, growth, snapshots and clones (local.steersman), "
+        "and creates directories for volumes on NFS servers (nfs.steersman)."
+    )
     result = flags.parser("addons.local_volumes", text, examples=EXAMPLES)
     group = result.add_argument_group("volumes")
     group.add_argument("--node-name", default=socket.gethostname().lower(), metavar="NAME", help="name of the Node")

@@ -9,6 +9,7 @@ from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.meta.v1.requests_pb2 import WriteOptions
 from steersman.rules.services.ip_families import family_of
 from steersman.rules.validation.limits import SYSTEM_PRIORITIES
+from steersman.rules.volumes.nfs_volumes import DRIVER as NFS_DRIVER
 from steersman.scheduling.v1.priority_class_pb2 import PriorityClass
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 
@@ -57,6 +58,7 @@ async def ensure(
         priority.metadata.name = name
         await _create(classes, priority)
     await _create(drivers, local_volumes())
+    await _create(drivers, nfs_volumes())
     if not address:
         return
     service = Service()
@@ -91,6 +93,16 @@ def local_volumes() -> CSIDriver:
     driver.spec.pod_info_on_mount = False
     driver.spec.storage_capacity = True
     driver.spec.fs_group_policy = "File"
+    driver.spec.volume_lifecycle_modes.append("Persistent")
+    return driver
+
+
+def nfs_volumes() -> CSIDriver:
+    """Return what the cluster has to know about the driver for NFS servers (`addons/nfs_volumes/`)."""
+    driver = CSIDriver()
+    driver.metadata.name = NFS_DRIVER
+    driver.spec.attach_required = False
+    driver.spec.fs_group_policy = "None"
     driver.spec.volume_lifecycle_modes.append("Persistent")
     return driver
 

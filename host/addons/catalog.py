@@ -169,6 +169,7 @@ BUILT_IN = {
     "dns": "Names of Services and pods, on each node",
     "image-cache": "Pull-through cache of images, in labs of steer up that have a registry",
     "local-volumes": "Storage driver of the default class, on each node",
+    "nfs-volumes": "Storage driver for NFS servers, in the process of local-volumes",
 }
 
 

@@ -76,8 +76,8 @@ def init(
     """Make this machine the first of a cluster: a control plane that also runs pods.
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
-    and restarts stopped services. steer reset undoes it. On a control plane, --node-grace-period, --log-level and
-    --log-export-url change the running cluster; the other settings stay.
+    and restarts stopped services. steer reset undoes it. On a control plane, --node-grace-period, --log-level,
+    --log-export-url and --nfs change the running cluster; the other settings stay.
     """
     from steersman.server import logs
 

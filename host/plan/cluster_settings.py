@@ -11,6 +11,8 @@ from ipaddress import IPv4Network, IPv6Network
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
+from steersman.rules.volumes.nfs_volumes import Export
+
 T = TypeVar("T")
 
 # The commands that make clusters.
@@ -80,6 +82,10 @@ def _collector(text: str) -> str:
         if url.scheme in ("http", "https") and url.hostname and url.port and not url.path.strip("/"):
             return text
     raise ValueError(f"{text!r} is not a URL such as http://10.0.0.5:4317, with a port and no path")
+
+
+def _export(text: str) -> str:
+    return "" if text == "off" else str(Export.parse(text))
 
 
 def _seconds(text: str) -> float:
@@ -189,6 +195,18 @@ class ClusterSettings:
             is_changeable=True,
         ),
     )
+    nfs: str = _setting(
+        "",
+        Flag(
+            "nfs",
+            "Export of an NFS server, such as 192.168.1.5:/srv/nfs, for the storage class nfs, whose volumes all nodes "
+            "share; off: none.",
+            "SERVER:/PATH",
+            _export,
+            default="off",
+            is_changeable=True,
+        ),
+    )
     offline: bool = _setting(
         False,
         Flag(
@@ -273,6 +291,8 @@ class ClusterSettings:
             raise ValueError(f"{self.node_grace_s!r} is not a number of seconds")
         if not isinstance(self.log_export_url, str) or not self.log_export_url.isprintable():
             raise ValueError(f"{self.log_export_url!r} is not a URL")
+        if self.nfs != "" and str(Export.parse(str(self.nfs))) != self.nfs:
+            raise ValueError(f"{self.nfs!r} is not an NFS export")
 
     @property
     def pod_networks(self) -> str:

@@ -130,6 +130,7 @@ def controllers(control: ControlPlane) -> Program:
         f"--cluster-signing-cert-file={ca}",
         f"--cluster-signing-key-file={pki / 'ca.key'}",
         f"--certificates-dir={pki}",
+        *([f"--nfs={control.settings.nfs}"] if control.settings.nfs else []),
         *patience("controllers", control.settings),
         *control.election,
         *tls(pki / "controllers.pem", ca),

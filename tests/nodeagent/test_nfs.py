@@ -8,33 +8,19 @@ from pathlib import Path
 import pytest
 from steersman.core.v1 import NFSVolumeSource
 
-from nodeagent.volumes.persistent import nfs
+from component_base import nfs
+from tests.support.uml import nfs_server
 from tests.support.uml.debian import ADDRESS, DebianMachine
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
-# The files in /proc/net/rpc take what rpc.mountd would answer: who the client is, and what it may see.
-SERVER = f"""
-modprobe nfsd
-modprobe nfsv4
-mount -t nfsd nfsd /proc/fs/nfsd
-mkdir /run/exported
-echo served >/run/exported/file
-echo 10 >/proc/fs/nfsd/nfsv4gracetime
-# Version 3 would need rpcbind.
-echo "-3" >/proc/fs/nfsd/versions
-echo "nfsd {ADDRESS} 2147483647 *" >/proc/net/rpc/auth.unix.ip/channel
-echo "* /run/exported 2147483647 9218 65534 65534 0" >/proc/net/rpc/nfsd.export/channel
-echo '* 1 \\x00000000 2147483647 /run/exported' >/proc/net/rpc/nfsd.fh/channel
-echo "tcp 2049" >/proc/fs/nfsd/portlist
-echo 2 >/proc/fs/nfsd/threads
-"""
+SERVER = f"{nfs_server.START}\necho served >/run/exported/file"
 CLIENT = f"""
 import sys
 sys.path.insert(0, "{ROOT}")
 from pathlib import Path
 from steersman.core.v1 import NFSVolumeSource
-from nodeagent.volumes.persistent import nfs
+from component_base import nfs
 
 nfs.mount(NFSVolumeSource(server="{ADDRESS}", path="/"), Path("/run/mounted"), ["noatime"])
 print("read:", Path("/run/mounted/file").read_text())
@@ -64,3 +50,9 @@ def test_the_helper_of_nfs_common_is_used_if_it_is_there() -> None:
     assert with_helper == ["mount", "-t", "nfs", "-o", "vers=3,ro", "--", "[fd00::1]:/data", "/t"]
     without = nfs.command(source, Path("/t"), [], helper=False, address="fd00::1")
     assert without[:6] == ["mount", "-i", "-t", "nfs4", "-o", "ro,addr=fd00::1,clientaddr=0.0.0.0"]
+
+
+def test_a_failed_mount_names_what_the_node_lacks() -> None:
+    assert "the kernel has no NFS client" in nfs.remedy(["ext4", "nfsd"], helper=True)
+    assert "needs the package nfs-common" in nfs.remedy(["nfs", "nfs4"], helper=False)
+    assert nfs.remedy(["nfs"], helper=True).endswith("exports this path to the node")

@@ -297,6 +297,15 @@ async def test_a_pod_says_why_it_cannot_have_a_volume(storage: Storage) -> None:
     await cluster.ready("early", 30)
 
 
+async def test_a_volume_of_the_nfs_driver_cannot_name_a_directory_outside_its_export(storage: Storage) -> None:
+    source = PersistentVolume().spec.persistent_volume_source
+    source.csi.driver, source.csi.volume_handle = "nfs.steersman", "a"
+    source.csi.volume_attributes.update(server="127.0.0.1", share="/srv", subDir="../etc")
+    await storage.bind("shared", {"csi": source.csi}, size=MIB, mode="ReadWriteMany")
+    await storage.cluster.apply(manifest("user", "shared"))
+    await storage.cluster.until(lambda: waits(storage.cluster, "user", "'../etc' is not a directory name"))
+
+
 async def test_folders_of_the_node(storage: Storage, tmp_path: Path) -> None:
     source = PersistentVolume().spec.persistent_volume_source
     (tmp_path / "local").mkdir()

@@ -6,10 +6,11 @@ from dataclasses import dataclass
 
 from steersman.client import Api
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
-from steersman.core.v1.persistent_volume_pb2 import PersistentVolumeSpec
+from steersman.core.v1.persistent_volume_pb2 import PersistentVolume, PersistentVolumeSpec
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.volume_pb2 import Volume
 from steersman.errors import ApiError, NotFound
+from steersman.rules.volumes import nfs_volumes
 from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED
 
 from nodeagent.pod.config.errors import MissingObjectError, PodConfigError
@@ -89,7 +90,23 @@ async def resolve(api: Api, pod: Pod, volume: Volume) -> PersistentSource:
         raise PodConfigError(f'persistentvolume "{found.metadata.name}" is bound to another claim than "{name}"')
     read_only = kind == "persistent_volume_claim" and source.persistent_volume_claim.read_only
     read_only = read_only or found.spec.persistent_volume_source.csi.read_only
+    if found.spec.persistent_volume_source.csi.driver == nfs_volumes.DRIVER:
+        _translate_to_nfs(found)
     return PersistentSource(volume.name, found.metadata.name, found.spec, name, read_only)
+
+
+def _translate_to_nfs(volume: PersistentVolume) -> None:
+    """Replace the source of a volume of the built-in NFS driver with its directory, which the agent mounts itself."""
+    storage = volume.spec.persistent_volume_source
+    attributes = storage.csi.volume_attributes
+    try:
+        export = nfs_volumes.Export.from_parameters(attributes)
+        storage.nfs.path = export.path_of(attributes.get(nfs_volumes.SUB_DIR, ""))
+    except ValueError as error:
+        name = volume.metadata.name
+        raise PodConfigError(f'persistentvolume "{name}" has invalid volumeAttributes: {error}') from None
+    storage.nfs.server, storage.nfs.read_only = export.server, storage.csi.read_only
+    storage.ClearField("csi")
 
 
 async def _claim(api: Api, pod: Pod, name: str, *, is_own: bool) -> PersistentVolumeClaim:

@@ -10,13 +10,13 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.errors import ApiError
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver as CSIDriverObject
 
-from component_base import mounts
+from component_base import mounts, nfs
 from nodeagent.errors import VolumeError
 from nodeagent.paths import NodePaths
 from nodeagent.plugins.channel import PluginError
 from nodeagent.pod.config.volume_files import source_of
 from nodeagent.volumes import host_paths
-from nodeagent.volumes.persistent import csi_requests, nfs, ownership
+from nodeagent.volumes.persistent import csi_requests, ownership
 from nodeagent.volumes.persistent.csi_volumes import CSIVolumes, User
 from nodeagent.volumes.persistent.source import KINDS, PersistentSource, resolve
 from nodeagent.volumes.persistent.threads import Threads

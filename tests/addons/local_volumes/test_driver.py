@@ -322,6 +322,7 @@ def test_a_driver_killed_at_any_moment_leaves_nothing_half_done(driver: Driver, 
 
 def test_a_node_without_the_programs_says_what_is_missing(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "addons.local_volumes", "--root-dir", tmp_path / "volumes"]
+    command += ["--plugin-registrations", tmp_path]
     with (tmp_path / "log").open("wb") as log:
         process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, "PATH": "/nowhere"})
     try:
@@ -329,6 +330,7 @@ def test_a_node_without_the_programs_says_what_is_missing(tmp_path: Path) -> Non
             lambda: "mkfs.xfs is missing: install the package xfsprogs" in (tmp_path / "log").read_text(), 20
         )
         assert process.poll() is None
+        assert (tmp_path / "nfs.sock").is_socket(), "NFS volumes need no pool"
     finally:
         process.terminate()
         assert process.wait(10) == 0

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 import pytest
 from steersman.client import Api
 from steersman.controller.manager import Manager
+from steersman.rules.volumes.nfs_volumes import Export
 from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
@@ -24,7 +25,7 @@ AddNode = Callable[[str, MemoryDriver], Awaitable[None]]
 
 
 @asynccontextmanager
-async def run_controllers(served: Served, **node: float) -> AsyncIterator[Api]:
+async def run_controllers(served: Served, nfs: Export | None = None, **node: float) -> AsyncIterator[Api]:
     """Run all controllers; return the client of an administrator. Further arguments are `NodeSettings`."""
     identity = write_identity(
         served.folder, "controllers", served.authority, "system:kube-controller-manager", now=datetime.now(UTC)
@@ -33,6 +34,7 @@ async def run_controllers(served: Served, **node: float) -> AsyncIterator[Api]:
         node=NodeSettings([PodNetwork("10.244.0.0/16")], monitor_period_s=0.1, **node),
         pod_gc=PodGCSettings(period_s=0.1, quarantine_s=0.5),
         node_channel=node_channels(TLSFiles.of(identity, served.ca)),
+        nfs=nfs,
     )
     api = served.as_user("system:kube-controller-manager")
     api.wait_for_server = True
