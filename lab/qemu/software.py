@@ -25,7 +25,7 @@ _MODULES = (
     *("component_base", "addons", "host", "lab"),
 )
 _SYSTEM_PACKAGES = importlib.resources.files("host") / "system_packages.sh"
-ADDON_PACKAGES = ("libnginx-mod-http-lua", "lua-cjson", "nginx-light", "victoria-metrics")
+ADDON_PACKAGES = ("libnginx-mod-http-lua", "lua-cjson", "nginx-light", "restic", "victoria-metrics")
 _DEPENDENCIES_SCRIPT = """
 step() {{ shift; "$@" >&2; }}
 for PYTHON in python3 python3.13 python3.12 python3.11 ""; do

@@ -8,7 +8,7 @@ from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 
-from host.addons.catalog import ADDONS
+from host.addons import catalog
 from lab.layout import Lab
 from tests.bench import ingress, logs
 from tests.bench.figures import Figure
@@ -17,6 +17,9 @@ from tests.e2e.cluster import world
 NODES = 3
 # Services need more memory in their first seconds.
 IDLE_S = 25
+
+# The target is for the addons that serve requests.
+ADDONS = [name for name in catalog.ADDONS if name != "backup"]
 
 
 def run() -> list[Figure]:

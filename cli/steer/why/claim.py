@@ -59,6 +59,7 @@ def _lost(facts: Facts[PersistentVolumeClaim], users: Sequence[str]) -> Finding:
         ("the cluster was restored from a backup without volume data, or the node has a new disk",),
         (
             f"if the old disk of {node} exists, put it back; the claim is then bound again",
+            "with a backup of the addon backup: delete the claim, and create a Restore (docs/backups.md)",
             f"for an empty volume: steer delete {objects} -n {claim.metadata.namespace}; then create it again",
         ),
     )
@@ -125,9 +126,10 @@ def _unbound(facts: Facts[PersistentVolumeClaim], users: Sequence[Pod]) -> Findi
             ("steer get csinodes",),
         )
     if failure is not None:
-        return Finding(
-            f"the driver {found.provisioner} made no volume", details, ("steer get csistoragecapacities -A",)
-        )
+        # Only drivers of one node's storage publish a capacity.
+        is_delayed = found.volume_binding_mode == "WaitForFirstConsumer"
+        advice = "steer get csistoragecapacities -A" if is_delayed else f"steer describe storageclass {class_name}"
+        return Finding(f"the driver {found.provisioner} made no volume", details, (advice,))
     return Finding(
-        f"no volume matches, and none has been provisioned  by {found.provisioner}", details, ("steer get pv",)
+        f"no volume matches, and none has been provisioned by {found.provisioner}", details, ("steer get pv",)
     )
