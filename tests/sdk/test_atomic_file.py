@@ -17,7 +17,7 @@ from tests.support import simulated_platform
 
 KILLED = """
 import os, pathlib, signal, sys
-from steersman import atomic_file
+from steersman._base import atomic_file
 with atomic_file.writing(pathlib.Path(sys.argv[1])) as file:
     file.write(b"half")
     file.flush()
@@ -25,7 +25,7 @@ with atomic_file.writing(pathlib.Path(sys.argv[1])) as file:
 """
 TWO_WRITES = """
 import pathlib, sys
-from steersman import atomic_file
+from steersman._base import atomic_file
 path = pathlib.Path(sys.argv[1])
 atomic_file.make_directory(path.parent)
 atomic_file.write(path, "old")
