@@ -173,6 +173,9 @@ async def test_each_direction_of_a_forwarded_connection_ends_on_its_own(cluster:
 async def test_a_reset_by_the_pod_is_not_a_normal_end(cluster: Cluster) -> None:
     errors = []
     async with forwarded(cluster, errors) as (client, server):
+        # A reset that overtakes the agent's connect would be a failure to connect.
+        server.send(b"!")
+        assert await asyncio.get_running_loop().sock_recv(client, 1) == b"!"
         reset(server)
         with pytest.raises(ConnectionResetError):
             await receive(client)

@@ -13,7 +13,9 @@ PACKAGES = "/opt/steersman/lib/python3*/site-packages/steersman_server"
 
 
 def pins(lock: str) -> set[str]:
-    return set(re.findall(r"^[a-z][\w.-]*==\S+", lock.lower().replace("_", "-"), re.MULTILINE))
+    """Return the versions, with names normalized: pip lists ruamel-yaml as ruamel.yaml."""
+    found = re.findall(r"^([a-z][\w.-]*)==(\S+)", lock.lower(), re.MULTILINE)
+    return {f"{re.sub('[_.]', '-', name)}=={version}" for name, version in found}
 
 
 @pytest.mark.parametrize("lock", ["packaging/install.lock", "packaging/server/requirements.lock"])
