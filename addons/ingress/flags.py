@@ -30,7 +30,7 @@ def parser() -> argparse.ArgumentParser:
         "--addresses",
         default="",
         metavar="IP,IP",
-        help="addresses for the status of Ingresses (default: the load balancer's, or those of the control planes)",
+        help="addresses for the status of Ingresses (default: the load balancer's, or the control planes')",
     )
     group.add_argument("--http-port", type=int, default=80, metavar="PORT", help="port for http")
     group.add_argument("--https-port", type=int, default=443, metavar="PORT", help="port for https")

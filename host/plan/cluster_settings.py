@@ -306,7 +306,7 @@ class ClusterSettings:
 
     @property
     def has_registry(self) -> bool:
-        """Whether a lab has a registry, even before its port is known."""
+        """True if a lab has a registry, even before its port is known."""
         return not self.offline if self.registry_port is None else self.registry_port != 0
 
     def in_families(self, ipv4: object, ipv6: object) -> str:
