@@ -7,11 +7,13 @@ odd: of two control planes one votes, and the other one gets its vote when a thi
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TypeVar
 from urllib.parse import urlsplit
 
 from host.deadline import Deadline
@@ -19,9 +21,17 @@ from host.membership.store_command import STEER_STORE, store_command
 from host.plan.common_flags import STORE_PEER_PORT
 from host.subprocesses import CommandFailed, run
 
+T = TypeVar("T")
+
 PROMOTION_S = 60.0
 RETRY_S = 0.2
 _REFUSAL_OF_LEARNERS = "rpc not supported for learner"
+# Errors that pass by themselves. etcd is "unhealthy" until its voters have been connected for five seconds, and the
+# others occur while another machine joins or leaves.
+_TRANSIENT = re.compile(
+    "etcdserver: (unhealthy cluster|no leader|leader changed|request timed out|too many learner members"
+    "|re-configuration failed due to not enough started members)"
+)
 
 
 @dataclass(frozen=True)
@@ -74,13 +84,13 @@ class StoreMembers:
                 return run(*store_command(server, self._pki, "member", *words))
             except CommandFailed as error:
                 failures.append(error)
-        raise failures[0]
+        raise next((each for each in failures if _TRANSIENT.search(each.output)), failures[0])
 
     def all(self) -> list[StoreMember]:
         """Return the members. Raises CommandFailed."""
         return [
             StoreMember(each["id"], each["name"], str(urlsplit(each["peerURLs"][0]).hostname), each["isLearner"])
-            for each in json.loads(self._store("list", "--output=json"))
+            for each in json.loads(_retry(lambda: self._store("list", "--output=json")))
         ]
 
     def wait(self) -> None:
@@ -104,19 +114,27 @@ class StoreMembers:
             address: address of the member.
             has_one_learner: the store takes one learner at most, as etcd does, so a waiting one gets its vote first.
         """
-        if address not in [member.address for member in self.all()]:
-            if has_one_learner:
-                self._promote(lambda found: [member for member in found if member.is_started_learner])
-            self._store("add", "--learner", f"https://{address}:{STORE_PEER_PORT}")
+
+        def attempt() -> None:
+            if address not in [member.address for member in self.all()]:
+                if has_one_learner:
+                    self._promote(lambda found: [member for member in found if member.is_started_learner])
+                self._store("add", "--learner", f"https://{address}:{STORE_PEER_PORT}")
+
+        _retry(attempt)
 
     def remove(self, address: str) -> None:
         """Remove the member at an address. Idempotent. Raises CommandFailed."""
-        leaving = [member.identifier for member in self.all() if member.address == address]
-        if leaving:
-            # The store does not work without a voter.
-            self._promote(lambda found: _successor(found, address))
-        for identifier in leaving:
-            self._store("remove", identifier)
+
+        def attempt() -> None:
+            leaving = [member.identifier for member in self.all() if member.address == address]
+            if leaving:
+                # The store does not work without a voter.
+                self._promote(lambda found: _successor(found, address))
+            for identifier in leaving:
+                self._store("remove", identifier)
+
+        _retry(attempt)
 
     def wait_for(self, address: str) -> None:
         """Wait until the member at an address has started, because only then it counts as a possible voter.
@@ -158,6 +176,18 @@ class StoreMembers:
         """Return the command that changes the members on a control plane, for an administrator."""
         command = store_command(self._servers[0], self._pki, "member", *words)[len(STEER_STORE) :]
         return shlex.join(["steer", "store", *map(str, command)])
+
+
+def _retry(attempt: Callable[[], T]) -> T:
+    """Repeat an idempotent step while it fails with a transient error, for `PROMOTION_S` seconds without progress."""
+    deadline = Deadline(PROMOTION_S)
+    while True:
+        try:
+            return attempt()
+        except CommandFailed as error:
+            if not _TRANSIENT.search(error.output) or deadline.has_passed():
+                raise
+            time.sleep(RETRY_S)
 
 
 def _successor(members: Sequence[StoreMember], leaving: str) -> list[StoreMember]:
