@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import grpc
+from steersman._base.transport import Channel, ChannelOptions, open_channel
 from steersman.clock import RealClock
 from steersman.core.v1 import ContainerStatus, Event, Pod
 from steersman.errors import NotFound
@@ -224,8 +224,11 @@ class Cluster:
         return result.output.decode()
 
     @contextlib.asynccontextmanager
-    async def streams(self) -> AsyncIterator[grpc.aio.Channel]:
-        """A channel to the agent's Streams."""
+    async def streams(self) -> AsyncIterator[Channel]:
+        """A channel to the agent's Streams, with the transport that the apiserver uses.
+
+        grpc.aio loses the responses and the status of a call if a write fails as the call ends (grpc/grpc#36066).
+        """
         assert self.agent is not None
         agent = self.agent
         streams = Streams(agent.pods, agent.runtime, agent.folders, agent.files, RealClock())
@@ -233,10 +236,11 @@ class Cluster:
         path = self.machine.base / "streams.sock"
         server.listen(f"unix:{path}", None)
         await server.start()
+        channel = open_channel(f"unix:{path}", ChannelOptions())
         try:
-            async with grpc.aio.insecure_channel(f"unix:{path}") as channel:
-                yield channel
+            yield channel
         finally:
+            await channel.close()
             await server.stop(0.1)
 
 
