@@ -15,6 +15,7 @@ from steersman._base import atomic_file, formats
 
 from host.errors import ClusterError
 from host.membership.store_command import STEER_STORE, store_command
+from host.requirements import RequirementsMissing
 from host.subprocesses import run
 
 SNAPSHOT_TIMEOUT_S = 600.0
@@ -134,3 +135,19 @@ def restore_store(snapshot: Path, data: Path, name: str, members: str) -> None:
     """
     options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}")
     run(*STEER_STORE, "restore", snapshot, *options, timeout_s=SNAPSHOT_TIMEOUT_S)
+
+
+def _find_etcd_restorer() -> str:
+    """Return the program that restores snapshots of etcd. Raises RequirementsMissing."""
+    # etcdutl came with etcd 3.5, and etcdctl lost the command in 3.6.
+    if program := shutil.which("etcdutl") or shutil.which("etcdctl"):
+        return program
+    raise RequirementsMissing(["etcdutl or etcdctl (Debian package etcd-client), to read a snapshot of etcd"])
+
+
+def restore_etcd(snapshot: Path, data: Path, name: str, members: str) -> None:
+    """Create the data of a member of a new etcd cluster, as `restore_store` does. Also raises RequirementsMissing."""
+    peer_url = dict(each.split("=") for each in members.split(","))[name]
+    options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}")
+    command = (_find_etcd_restorer(), "snapshot", "restore", snapshot, *options)
+    run(*command, f"--initial-advertise-peer-urls={peer_url}", timeout_s=SNAPSHOT_TIMEOUT_S)

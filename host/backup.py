@@ -13,7 +13,8 @@ from host.settings import FILE, PKI, REGISTRIES, RESTORING, MachineSettings, che
 
 
 def _places(chosen: MachineSettings) -> Places:
-    return Places(FILE, PKI, [Member(chosen.name, chosen.address, chosen.machine.home / "store")], REGISTRIES)
+    member = Member(chosen.name, chosen.address, chosen.machine.home / "store")
+    return Places(FILE, PKI, [member], chosen.cluster.etcd, REGISTRIES)
 
 
 def save(chosen: MachineSettings, file: Path) -> int:

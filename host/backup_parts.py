@@ -49,12 +49,14 @@ class Places:
         settings: the file of settings.
         pki: directory of the keys.
         members: the members of the store.
+        is_etcd: whether the store is etcd.
         registries: the configuration of registries; None: it is in the settings.
     """
 
     settings: Path
     pki: Path
     members: Sequence[Member]
+    is_etcd: bool
     registries: Path | None = None
 
 
@@ -150,9 +152,10 @@ class Store(Part):
     @override
     def prepare(self, places: Places, extracted: Path) -> None:
         cluster = initial_cluster({member.name: member.address for member in places.members})
+        restore = archive.restore_etcd if places.is_etcd else archive.restore_store
         try:
             for member in places.members:
-                archive.restore_store(extracted / "store", extracted / f"member-{member.name}", member.name, cluster)
+                restore(extracted / "store", extracted / f"member-{member.name}", member.name, cluster)
         except CommandFailed as error:
             raise BackupError(f"the store cannot be restored: {error.output.strip()}") from error
 

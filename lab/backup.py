@@ -16,17 +16,17 @@ from lab.layout import Lab
 FIRST = "lab.json"
 
 
-def _places(lab: Lab) -> Places:
+def _places(lab: Lab, settings: ClusterSettings) -> Places:
     members = [
         Member(name, address, control.home / "store", ("nsenter", f"--net={network.NAMESPACES / control.namespace}"))
         for (name, address), control in zip(services.store_members(lab).items(), lab.controls, strict=True)
     ]
-    return Places(lab.state, lab.pki, members)
+    return Places(lab.state, lab.pki, members, settings.etcd)
 
 
-def save(lab: Lab, file: Path) -> int:
+def save(lab: Lab, settings: ClusterSettings, file: Path) -> int:
     """Save a backup of a running lab; return its size. Raises as `backup_parts.save`."""
-    return backup_parts.save(_places(lab), file)
+    return backup_parts.save(_places(lab, settings), file)
 
 
 def describe(file: Path) -> tuple[Lab, ClusterSettings]:
@@ -58,7 +58,7 @@ def unpack(file: Path, new: Lab) -> tuple[Lab, ClusterSettings]:
     lab = replace(recorded, name=new.name, base=new.base)
     lab.home.mkdir(mode=0o700, parents=True)
     try:
-        backup_parts.restore(file, _places(lab), lab.home / "restoring")
+        backup_parts.restore(file, _places(lab, settings), lab.home / "restoring")
         state_file.write(lab, settings)
     except BaseException:
         shutil.rmtree(lab.home)

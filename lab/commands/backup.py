@@ -48,13 +48,11 @@ def backup(file: Path, name: str) -> None:
         if machine is None:
             lab, cluster = existing(name)
             locks.enter_context(state_file.locked(lab))
-            save = partial(lab_backup.save, lab)
+            save = partial(lab_backup.save, lab, cluster)
         elif machine.is_control_plane:
-            cluster, name, save = machine.cluster, machine.cluster.name, partial(machine_backup.save, machine)
+            name, save = machine.cluster.name, partial(machine_backup.save, machine)
         else:
             raise CommandError("this machine is not a control plane; run steer backup on one")
-        if cluster.etcd:
-            raise CommandError(f"the cluster {name!r} uses etcd; save that with etcdctl snapshot save")
         with Progress().step(f"saving the cluster {name!r}, and reading the backup"):
             size = save(file)
         click.echo(f"{file}: {size} bytes")

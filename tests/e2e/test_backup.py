@@ -75,3 +75,17 @@ def test_a_destroyed_cluster_runs_again() -> None:
         cluster.steer("delete", "pvc/data", "pod/keeper")
         cluster.steer("apply", "-f", "-", stdin=KEEPER)
         cluster.steer("wait", "pod/keeper", "--for", "condition=Ready", "--timeout", "60s")
+
+
+@pytest.mark.long
+def test_a_cluster_on_etcd_is_restored_on_etcd() -> None:
+    with world(nodes=1) as cluster:
+        cluster.up("--nodes", "1", "--control-planes", "3", "--store", "etcd")
+        cluster.steer("create", "secret", "generic", "password", "--from-literal", "a=hidden")
+        file = cluster.folder / "backup"
+        cluster.steer("backup", str(file))
+        cluster.steer("down", "--name", cluster.name)
+        cluster.steer("restore", str(file))
+        assert cluster.json("secret", "password")["data"] == {"a": "aGlkZGVu"}
+        assert "etcd" in cluster.inside(cluster.lab.control, "ss", "-ltnp", "sport = 2379").out
+        cluster.steer("create", "configmap", "later")

@@ -244,6 +244,7 @@ def test_three_control_planes_run_on_etcd_and_take_changed_settings_when_they_re
         b.steer("join", a.address, control)
         c.steer("join", a.address, control)
         assert c.steer("store", "member", "list").count("voter") == 3
+        assert " bytes" in b.steer("backup", "/var/lib/steersman/monday.backup")
 
         assert "keeps its settings" in a.run(a.steer_path, "init", "--store", "steersman").err
         assert "steer restart on each machine" in a.steer("init", "--node-grace-period", "77")
