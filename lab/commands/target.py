@@ -6,11 +6,14 @@ import os
 from collections.abc import Callable, Collection
 from enum import Enum
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import click
 from click.core import ParameterSource
 from steer.errors import USAGE, CommandError
+
+if TYPE_CHECKING:
+    from steersman.config import Context
 
 F = TypeVar("F", bound=Callable[..., object])
 
@@ -23,10 +26,11 @@ class Form(Enum):
     LOCAL = "steer up"
     VIRTUAL = "steer lab up"
     INSTALLED = "steer init"
+    ELSEWHERE = "another computer"
 
 
 class Cluster(NamedTuple):
-    """A cluster on this computer."""
+    """The name of a cluster, and how it was made."""
 
     name: str
     form: Form
@@ -36,7 +40,7 @@ def choose(current: Cluster | None, usual: Cluster | None, forms: Collection[For
     """Return the name of the cluster for a command without `--name`.
 
     Args:
-        current: the cluster of the current context; None: there is none, or it is elsewhere.
+        current: the cluster of the current context; None: there is no context.
         usual: the lab named `lab`, or else the installed cluster. Scripts may count on reaching it.
         forms: the clusters that the command can act on.
         is_destructive: the command stops or deletes something.
@@ -86,18 +90,37 @@ def _installed() -> Cluster | None:
     return Cluster(known.cluster.name, Form.INSTALLED) if known is not None else None
 
 
-def _context_name(ctx: click.Context) -> str:
-    """Return the name of the context; empty if there is none. Raises ConfigError if `--context` names a missing one."""
+def _context(ctx: click.Context) -> Context | None:
+    """Return the current context, if there is one. Raises ConfigError if `--context` names a missing one."""
     from steersman import config
     from steersman._base.formats import UnsupportedFormat
 
     flags = ctx.find_root().obj or {}
     try:
-        return config.load(Path(flags["config"]) if flags.get("config") else None, flags.get("context")).name
+        return config.load(Path(flags["config"]) if flags.get("config") else None, flags.get("context"))
     except (config.ConfigError, UnsupportedFormat):
         if flags.get("context"):
             raise
-        return ""
+        return None
+
+
+def _trusts(context: Context, cluster: Cluster) -> bool:
+    """Return whether a context has the CA of a cluster, as a user's context with another name has."""
+    from host import settings
+    from lab import layout
+
+    pki = settings.PKI if cluster.form is Form.INSTALLED else layout.Lab(cluster.name).pki
+    try:
+        own = context.authority.read_bytes() if isinstance(context.authority, Path) else context.authority
+        return own == (pki / "ca.crt").read_bytes()
+    except OSError:
+        return False
+
+
+def _cluster_of(context: Context, installed: Cluster | None) -> Cluster:
+    named = _lab(context.name) or (installed if installed is not None and installed.name == context.name else None)
+    trusted = (each for each in (_lab(NAME), installed) if each is not None and _trusts(context, each))
+    return named or next(trusted, Cluster(context.name, Form.ELSEWHERE))
 
 
 def target_option(*other_forms: Form, is_destructive: bool = False) -> Callable[[F], F]:
@@ -107,12 +130,15 @@ def target_option(*other_forms: Form, is_destructive: bool = False) -> Callable[
     def resolve(ctx: click.Context, _option: click.Parameter, name: str) -> str:
         if ctx.resilient_parsing or ctx.get_parameter_source("name") is not ParameterSource.DEFAULT:
             return name
-        context, installed = _context_name(ctx), _installed()
-        current = _lab(context) or (installed if installed is not None and installed.name == context else None)
+        context, installed = _context(ctx), _installed()
+        current = _cluster_of(context, installed) if context is not None else None
         usual = next((each for each in (_lab(NAME), installed) if each is not None and each.form in forms), None)
-        return choose(current, usual, forms, is_destructive=is_destructive)
+        name = choose(current, usual, forms, is_destructive=is_destructive)
+        if current is not None and usual is not None and name != current.name:
+            click.echo(f"warning: using the cluster {name!r} of this computer, not {current.name!r}", err=True)
+        return name
 
     text = "default: the current context's"
-    text = "default: lab; required if the current context names another local cluster" if is_destructive else text
+    text = "default: lab; required if the current context names another cluster" if is_destructive else text
     text = f"Name of the cluster.  [{text}]"
     return click.option("--name", default=NAME, metavar="NAME", callback=resolve, help=text)
