@@ -46,3 +46,11 @@ RUN apt-get update \
         containernetworking-plugins e2fsprogs hostname ipset iproute2 iptables nftables runc xfsprogs \
     && rm -rf /var/lib/apt/lists/*
 CMD ["lab.compose.node"]
+
+# Last, because a builder without BuildKit makes all stages before its target.
+FROM steersman AS etcd
+USER root
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends etcd-server \
+    && rm -rf /var/lib/apt/lists/*
+USER steersman

@@ -141,7 +141,7 @@ services:
         --bind-address=apiserver1:6443 \
         --socket=/tmp/apiserver.sock \
         --metrics-address=apiserver1:6442 \
-        --advertise-address=$$(hostname -i) \
+        --advertise-address=$$(hostname -I | cut -d' ' -f1) \
         --workers=1 \
         --service-cluster-ip-range=10.96.0.0/16 \
         --service-account-signing-key-file=/etc/steersman/sa.key \
@@ -177,7 +177,7 @@ services:
         --bind-address=apiserver2:6443 \
         --socket=/tmp/apiserver.sock \
         --metrics-address=apiserver2:6442 \
-        --advertise-address=$$(hostname -i) \
+        --advertise-address=$$(hostname -I | cut -d' ' -f1) \
         --workers=1 \
         --service-cluster-ip-range=10.96.0.0/16 \
         --service-account-signing-key-file=/etc/steersman/sa.key \

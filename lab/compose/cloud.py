@@ -7,7 +7,7 @@ container runs, so its pods move at once when that has ended.
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from ipaddress import ip_network
 from pathlib import Path
 
@@ -35,9 +35,9 @@ EXAMPLES = """\
 class ContainerCloud(LoadBalancerAddresses):
     """Provides the containers of a cluster."""
 
-    def __init__(self, nodes: Mapping[str, Path], services: Informer[Service], network: Network) -> None:
-        """Provide nodes, each with the file of its lock, and load balancers with addresses of a network."""
-        super().__init__(services, [network])
+    def __init__(self, nodes: Mapping[str, Path], services: Informer[Service], networks: Sequence[Network]) -> None:
+        """Provide nodes, each with the file of its lock, and load balancers with addresses of networks."""
+        super().__init__(services, networks)
         self._nodes = nodes
 
     @override
@@ -52,6 +52,10 @@ class ContainerCloud(LoadBalancerAddresses):
         return made
 
 
+def _networks(text: str) -> list[Network]:
+    return [ip_network(each) for each in text.split(",")]
+
+
 def main() -> None:
     """Parse the flags and serve until SIGTERM."""
     parser = flags.parser("lab.compose.cloud", "Provides containers as machines of a cluster.", examples=EXAMPLES)
@@ -60,7 +64,7 @@ def main() -> None:
         "--certificates", type=Path, required=True, metavar="DIR", help="the cluster's certificates, and nodes' locks"
     )
     parser.add_argument(
-        "--load-balancers", required=True, type=ip_network, metavar="CIDR", help="addresses of load balancers"
+        "--load-balancers", required=True, type=_networks, metavar="CIDR,...", help="addresses of load balancers"
     )
     # Files of earlier releases pass it.
     parser.add_argument("--data-dir", help=argparse.SUPPRESS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from pathlib import Path
 
@@ -25,8 +26,10 @@ HEADER = """\
 STORES, APISERVERS, NODES = ("store1", "store2", "store3"), ("apiserver1", "apiserver2"), ("n1", "n2")
 PKI, HOME = Path("/etc/steersman"), Path("/var/lib/steersman")
 SUBNET, CONTAINERS, LOAD_BALANCERS = "172.30.0.0/24", "172.30.0.0/25", "172.30.0.128/25"
-# The images have no etcd, and the network no IPv6.
-SETTINGS = ("pods", "proxy_mode", "patient", "node_grace_s", "log_level", "log_export_url")
+SUBNET_IPV6, LOAD_BALANCERS_IPV6 = "fd00:30::/64", "fd00:30::1:0/112"
+SETTINGS = ("pods", "dual_stack", "proxy_mode", "etcd", "patient", "node_grace_s", "log_level", "log_export_url")
+# A container has an IP address only when it runs. IPv4 comes first.
+_OWN_ADDRESS = "$$(hostname -I | cut -d' ' -f1)"
 _BUILD = {
     "context": "..",
     "dockerfile": "compose/Dockerfile",
@@ -52,9 +55,9 @@ def _service(name: str, target: str, script: str, *, has_data: bool = False) -> 
 
 
 def _script(words: list[str]) -> str:
-    """Return the shell command of `python -m`, with a line for each flag. Compose would expand a dollar sign."""
-    module, *flags = (shlex.quote(word).replace("$", "$$") for word in words)
-    return " \\\n  ".join([f"exec python -m {module}", *flags]) + "\n"
+    """Return the shell command of a module or of etcd, with a line for each flag. Compose expands a dollar sign."""
+    name, *flags = (shlex.quote(word).replace("$", "$$") for word in words)
+    return " \\\n  ".join(["exec etcd" if name == "etcd" else f"exec python -m {name}", *flags]) + "\n"
 
 
 def _health(address: str, authority: str = "ca", identity: str = "admin") -> Service:
@@ -69,16 +72,21 @@ def _control_plane(settings: ClusterSettings) -> dict[str, Service]:
         return ControlPlane(settings, name, HOME, PKI, Path("/tmp"), {each: each for each in STORES}, workers=1)
 
     def script(program: Program) -> str:
-        return _script(program.words(settings.log_level)[2:])
+        is_etcd = program.command[0] == "etcd"
+        return _script(list(program.command) if is_etcd else program.words(settings.log_level)[2:])
 
     services = {}
     for name in STORES:
         health = _health(f"{name}:{STORE_PORT}", "store-ca", "apiserver-store-client")
-        services[name] = _service(name, "store", script(control_plane.store(machine(name))), has_data=True) | health
+        own = script(control_plane.store(machine(name)))
+        if settings.etcd:
+            # etcd listens only at IP addresses.
+            own = re.sub(rf"(--listen-\w+-urls=https://){name}", rf"\g<1>{_OWN_ADDRESS}", own)
+        services[name] = _service(name, "etcd" if settings.etcd else "store", own, has_data=True) | health
     for name in APISERVERS:
-        # Endpoints need an IP address, which a container has only when it runs.
+        # Endpoints need an IP address.
         own = script(control_plane.apiserver(machine(name))).replace(
-            f"--advertise-address={name}", "--advertise-address=$$(hostname -i)"
+            f"--advertise-address={name}", f"--advertise-address={_OWN_ADDRESS}"
         )
         services[name] = _service(name, "apiserver", f"sh compose/kube-api.sh &\n{own}")
         services[name] |= _health(f"{name}:{APISERVER_PORT}")
@@ -90,7 +98,8 @@ def _control_plane(settings: ClusterSettings) -> dict[str, Service]:
     }.items():
         name = program.name
         services[name] = _service(name, name, script(program)) | _health(f"{name}:{port}")
-    flags = (f"--nodes={','.join(NODES)}", f"--certificates={PKI}", f"--load-balancers={LOAD_BALANCERS}")
+    balancers = settings.in_families(LOAD_BALANCERS, LOAD_BALANCERS_IPV6)
+    flags = (f"--nodes={','.join(NODES)}", f"--certificates={PKI}", f"--load-balancers={balancers}")
     provider = control_plane.cloud_provider(machine("cloud"), "lab.compose.cloud", *flags)
     return services | {"cloud": _service("cloud", "cloud-controllers", script(provider))}
 
@@ -101,7 +110,17 @@ def _node(name: str, settings: ClusterSettings) -> Service:
     }
     words = ["lab.compose.node", f"--certificates={PKI}", f"--cluster-cidr={settings.pods}"]
     words += [f"--settings={json.dumps(changed)}"] if changed else []
-    return _service(name, "node", _script(words), has_data=True) | {"privileged": True, "tmpfs": ["/run"]}
+    node = _service(name, "node", _script(words), has_data=True) | {"privileged": True, "tmpfs": ["/run"]}
+    # Docker turns IPv6 off for all devices but its own, so also for the bridge of the pods.
+    return node | {"sysctls": {"net.ipv6.conf.all.disable_ipv6": 0}} if settings.dual_stack else node
+
+
+def _network(settings: ClusterSettings) -> dict[str, object]:
+    ipv4 = {"subnet": SUBNET, "ip_range": CONTAINERS}
+    if not settings.dual_stack:
+        return {"ipam": {"config": [ipv4]}}
+    # Docker counts up from the start of the subnet, and so stays below the load balancers.
+    return {"enable_ipv6": True, "ipam": {"config": [ipv4, {"subnet": SUBNET_IPV6}]}}
 
 
 class _Dumper(yaml.SafeDumper):
@@ -130,7 +149,7 @@ def render(settings: ClusterSettings) -> str:
             "steer": _container("steer") | {"profiles": ["tools"]},
             "demo": _container("steer") | {"profiles": ["tools"], "entrypoint": ["python", "-m", "lab.compose.demo"]},
         },
-        "networks": {"cluster": {"ipam": {"config": [{"subnet": SUBNET, "ip_range": CONTAINERS}]}}},
+        "networks": {"cluster": _network(settings)},
         "volumes": {name: {} for name in ("certificates", *STORES, *NODES)},
     }
     return HEADER + yaml.dump(content, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=120)

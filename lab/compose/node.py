@@ -44,8 +44,16 @@ def programs(node: Machine, certificates: Path, settings: ClusterSettings) -> li
             authority=certificates / "ca.crt",
             cgroup=f"/steersman/{node.name}",
             manifests=node.home / "manifests",
+            address_ipv6=_resolve_ipv6(node.name) if settings.dual_stack else "",
         )
     )
+
+
+def _resolve_ipv6(name: str) -> str:
+    try:
+        return str(socket.getaddrinfo(name, None, socket.AF_INET6)[0][4][0])
+    except socket.gaierror:
+        raise SystemExit(f"error: {name} has no IPv6 address; dual stack needs a network with enable_ipv6") from None
 
 
 def leave_top_cgroup(mount: Path = CGROUPS) -> None:

@@ -25,3 +25,11 @@ def test_settings_reach_the_containers_as_text():
     scripts = {name: each.get("command", [""])[0] for name, each in yaml.safe_load(text)["services"].items()}
     assert "--node-monitor-grace-period=33" in shlex.split(scripts["controllers"])
     assert url.replace("$", "$$") in shlex.split(scripts["n1"])[-1]
+
+
+def test_etcd_and_dual_stack_change_the_images_and_the_network():
+    content = yaml.safe_load(CliRunner().invoke(main, ["--store=etcd", "--dual-stack"]).output)
+    store = content["services"]["store1"]
+    assert store["build"]["target"] == "etcd" and store["command"][0].startswith("exec etcd ")
+    assert "--listen-peer-urls=https://store1" not in store["command"][0], "etcd listens only at IP addresses"
+    assert content["networks"]["cluster"]["enable_ipv6"]

@@ -1,4 +1,4 @@
-"""The settings of a cluster have their effect with every driver. `./dev test -m long` adds virtual machines."""
+"""The settings of a cluster have their effect with every driver. `./dev test -m long` adds uml, qemu and Compose."""
 
 import re
 from collections import Counter
@@ -8,7 +8,7 @@ import pytest
 from tests.e2e.cluster import EXAMPLE, is_ready
 from tests.support.eventually import eventually_sync
 
-pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(3600)]
 
 DUAL = """
 apiVersion: v1
@@ -35,7 +35,7 @@ def families(addresses):
 
 
 def test_pods_and_services_have_addresses_of_both_families(cluster):
-    cluster.steer("apply", "-f", str(EXAMPLE))
+    cluster.apply(EXAMPLE.read_text())
     cluster.apply(DUAL)
     cluster.steer("rollout", "status", "deploy/web", "--timeout", "300s")
     pods = [pod for pod in cluster.json("pods", "-l", "app=web")["items"] if is_ready(pod)]
@@ -66,7 +66,7 @@ def test_pods_and_services_have_addresses_of_both_families(cluster):
 
     def is_greeted():
         url = f"http://[{outside[1]}]/cgi-bin/index.cgi"
-        return "Hello" in cluster.on_control_plane("timeout", "2", "busybox", "wget", "-qO-", url).out
+        return "Hello" in cluster.on_control_plane("timeout", "2", "busybox", "wget", "-qO-", url)
 
     eventually_sync(is_greeted, 60)
     cluster.apply(ISOLATED)
@@ -82,14 +82,14 @@ def test_the_logs_of_containers_reach_the_collector(cluster):
 
 
 def test_etcd_is_the_store_and_the_controllers_have_the_grace_period(cluster):
-    processes = cluster.on_control_plane("ps", "-eww", "-o", "args").out
+    processes = cluster.processes()
     assert re.search(r"^\S*etcd --name=", processes, re.M) and " -m store " not in processes
     assert "--node-monitor-grace-period=77 " in processes
 
 
 def test_certificates_are_listed_and_renewed_while_the_cluster_serves(cluster):
     listed = cluster.manage("certificates", "list").out
-    assert re.search(r"^pki/apiserver.pem +kube-apiserver ", listed, re.M), listed
+    assert re.search(r"^(pki/)?apiserver.pem +kube-apiserver ", listed, re.M), listed
     renewed = cluster.manage("certificates", "renew")
-    assert "pki/apiserver.pem renewed" in renewed.out and "ca.crt" not in renewed.out, renewed
+    assert "apiserver.pem renewed" in renewed.out and "ca.crt" not in renewed.out, renewed
     cluster.steer("create", "configmap", "after-renewal")
