@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scheduler.columns.rows import INITIAL_CAPACITY, grown
+from scheduler.columns.selector_index import IndexKey, SelectorIndex, keys_of
 from scheduler.model.affinity_terms import AllSelectors, PodSelector, Term
 from scheduler.model.pod import PodInfo, Template
 
@@ -31,12 +32,14 @@ class PodCount:
     Attributes:
         pod_selector: selects the pods.
         by_row: number by row.
+        keys: its keys in the index.
         total: number on all rows.
         used: number of the look-up that last used the column.
     """
 
     pod_selector: PodMatcher
     by_row: Counts
+    keys: list[IndexKey]
     total: int = 0
     used: int = 0
 
@@ -50,6 +53,7 @@ class TermCount:
         weight: weight of a preferred term, negative for anti-affinity.
         term: the term.
         by_row: number of pods by row.
+        keys: its keys in the index.
         total: number on all rows.
     """
 
@@ -57,6 +61,7 @@ class TermCount:
     weight: int
     term: Term
     by_row: Counts
+    keys: list[IndexKey]
     total: int = 0
 
 
@@ -114,6 +119,9 @@ class Pods:
         self._namespaces: dict[str, Mapping[str, str]] = {}
         self._classes: dict[tuple[str, frozenset[tuple[str, str]], bool], EquivalenceClass] = {}
         self._counts: dict[PodMatcher, PodCount] = {}
+        self._class_index = SelectorIndex[EquivalenceClass]()
+        self._count_index = SelectorIndex[PodCount]()
+        self._term_index = SelectorIndex[TermCount]()
         self._matching: dict[Template, tuple[int, list[TermCount]]] = {}
         self._capacity = INITIAL_CAPACITY
         self._lookups = 0
@@ -150,15 +158,17 @@ class Pods:
         return True
 
     def count(self, pod_selector: PodMatcher) -> PodCount:
-        """Return the column of a selector; the first call builds it from all equivalence classes."""
+        """Return the column of a selector; the first call builds it from the equivalence classes."""
         self._lookups += 1
         count = self._counts.get(pod_selector)
         if count is None:
             if len(self._counts) >= self.COUNTS_MAX:
                 for stale in sorted(self._counts.values(), key=lambda one: one.used)[: self.COUNTS_MAX // 4]:
                     self._drop(stale.pod_selector)
-            count = self._counts[pod_selector] = PodCount(pod_selector, np.zeros(self._capacity, np.int32))
-            for pod_class in self._classes.values():
+            keys = self._class_index.narrowest(pod_selector)
+            count = self._counts[pod_selector] = PodCount(pod_selector, np.zeros(self._capacity, np.int32), keys)
+            self._count_index.add(count, keys)
+            for pod_class in self._class_index.find(keys):
                 if self._selects(pod_selector, pod_class):
                     pod_class.counts.append(count)
                     for row, number in pod_class.rows.items():
@@ -169,7 +179,8 @@ class Pods:
 
     def _drop(self, pod_selector: PodMatcher) -> None:
         count = self._counts.pop(pod_selector)
-        for pod_class in self._classes.values():
+        self._count_index.remove(count, count.keys)
+        for pod_class in self._class_index.find(count.keys):
             if count in pod_class.counts:
                 pod_class.counts.remove(count)
 
@@ -186,7 +197,7 @@ class Pods:
             namespace_labels = self.namespace_labels(template.namespace)
             matching = [
                 term_count
-                for term_count in self.term_counts.values()
+                for term_count in self._term_index.find(keys_of(template.namespace, template.labels))
                 if term_count.term.pod_selector.matches(template.namespace, namespace_labels, template.labels)
             ]
             if len(self._matching) > 4096:
@@ -201,8 +212,10 @@ class Pods:
         pod_class = self._classes.get(key)
         if pod_class is None:
             pod_class = self._classes[key] = EquivalenceClass(info.namespace, template.labels, info.terminating)
+            keys = keys_of(info.namespace, template.labels)
+            self._class_index.add(pod_class, keys)
             pod_class.counts = [
-                count for pod_selector, count in self._counts.items() if self._selects(pod_selector, pod_class)
+                count for count in self._count_index.find(keys) if self._selects(count.pod_selector, pod_class)
             ]
         self.placed[info.uid] = PlacedPod(info, row, pod_class)
         self.on_row.setdefault(row, {})[info.uid] = info
@@ -213,7 +226,9 @@ class Pods:
         for kind, weight, term in terms_of(template):
             term_count = self.term_counts.get((kind, weight, term))
             if term_count is None:
-                term_count = TermCount(kind, weight, term, np.zeros(self._capacity, np.int32))
+                keys = self._class_index.narrowest(term.pod_selector)
+                term_count = TermCount(kind, weight, term, np.zeros(self._capacity, np.int32), keys)
+                self._term_index.add(term_count, keys)
                 self.term_counts[kind, weight, term] = term_count
                 self.terms_version += 1
             term_count.by_row[row] += 1
@@ -234,6 +249,7 @@ class Pods:
             if not pod_class.rows:
                 info = placed.info
                 del self._classes[pod_class.namespace, frozenset(pod_class.labels.items()), info.terminating]
+                self._class_index.remove(pod_class, keys_of(pod_class.namespace, pod_class.labels))
         for count in pod_class.counts:
             count.by_row[row] -= 1
             count.total -= 1
@@ -243,6 +259,7 @@ class Pods:
             term_count.total -= 1
             if not term_count.total:
                 del self.term_counts[kind, weight, term]
+                self._term_index.remove(term_count, term_count.keys)
                 self.terms_version += 1
         self.version += 1
         return placed
