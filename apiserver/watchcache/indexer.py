@@ -46,7 +46,11 @@ class Indexer:
         return iter(self._entries.values())
 
     def select(self, selector: WatchSelector) -> list[tuple[str, CacheEntry]]:
-        """Return the matching objects in key order; an index or the namespace narrows down the search."""
+        """Return the matching objects in key order; the name, an index or the namespace narrows down the search."""
+        if selector.namespace and selector.only_name:
+            key = f"{self._prefix}{selector.namespace}/{selector.only_name}"
+            entry = self.get(key)
+            return [(key, entry)] if entry is not None and selector.matches(entry) else []
         keys: Iterable[str]
         for field in self._indexed_fields:
             value = selector.fields.exact(field)

@@ -53,6 +53,11 @@ class WatchSelector:
     labels: Selector = EVERYTHING
     fields: Selector = EVERYTHING
 
+    @property
+    def only_name(self) -> str:
+        """The one name that is selected, directly or by a field selector; empty if there may be several."""
+        return self.name or self.fields.exact("metadata.name") or ""
+
     def matches(self, entry: CacheEntry) -> bool:
         """Return whether an object is selected."""
         return (
@@ -194,14 +199,14 @@ class CacheWatcher:
 class WatcherSet:
     """The watchers of one kind.
 
-    A watcher that selects one value of an indexed field, such as the pods of one node, is only looked at when an object
-    with that value changes.
+    A watcher that selects one name, one value of an indexed field or one namespace is only looked at when such an
+    object changes. Nodes watch their own pods, and each ConfigMap and Secret of these by name.
     """
 
     def __init__(self, indexed_fields: tuple[str, ...]) -> None:
         self._indexed_fields = indexed_fields
         self._unindexed: set[CacheWatcher] = set()
-        self._indexed: dict[tuple[str, str], set[CacheWatcher]] = {}
+        self._indexed: dict[tuple[str, ...], set[CacheWatcher]] = {}
 
     def __len__(self) -> int:
         return len(self._unindexed) + sum(map(len, self._indexed.values()))
@@ -211,12 +216,15 @@ class WatcherSet:
         for watchers in self._indexed.values():
             yield from watchers
 
-    def _index_of(self, watcher: CacheWatcher) -> tuple[str, str] | None:
+    def _index_of(self, watcher: CacheWatcher) -> tuple[str, ...] | None:
+        selector = watcher.selector
+        if selector.only_name:
+            return "metadata.name", selector.namespace, selector.only_name
         for name in self._indexed_fields:
-            value = watcher.selector.fields.exact(name)
+            value = selector.fields.exact(name)
             if value is not None:
                 return name, value
-        return None
+        return ("metadata.namespace", selector.namespace) if selector.namespace else None
 
     def add(self, watcher: CacheWatcher) -> None:
         """Add a watcher."""
@@ -250,6 +258,11 @@ class WatcherSet:
         found = set(self._unindexed)
         for entry in (event.old, event.new):
             if entry is not None:
-                for name in self._indexed_fields:
-                    found |= self._indexed.get((name, entry.fields.get(name, "")), set())
+                for index in (
+                    ("metadata.name", entry.namespace, entry.name),
+                    ("metadata.name", "", entry.name),
+                    ("metadata.namespace", entry.namespace),
+                    *((name, entry.fields.get(name, "")) for name in self._indexed_fields),
+                ):
+                    found.update(self._indexed.get(index, ()))
         return found
