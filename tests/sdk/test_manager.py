@@ -290,3 +290,19 @@ async def test_modifying_returned_objects_does_not_change_the_cache(followed: An
     informer.on_change(lambda _, new: [read(new)])
     assert len(informer.by_index("absent", "read")) == 2
     assert informer.shared.list() == [obj("a", 2), obj("b", 3)]
+
+
+async def test_reconciles_that_never_wait_let_other_tasks_run() -> None:
+    has_begun = asyncio.Event()
+
+    async def reconcile(_key: int) -> None:
+        has_begun.set()
+
+    controller = Controller("idle", reconcile, workers=1)
+    for key in range(1000):
+        controller.enqueue(key)
+    running = asyncio.create_task(controller.run())
+    await has_begun.wait()
+    assert len(controller.queue) > 900
+    running.cancel()
+    await asyncio.wait([running])

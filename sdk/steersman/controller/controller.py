@@ -11,6 +11,7 @@ never the event, so a lost or repeated event does no harm.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import math
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass
@@ -26,6 +27,8 @@ from steersman.controller.workqueue import WorkQueue
 log = get_logger(__name__)
 
 K = TypeVar("K", bound=Hashable)
+
+KEYS_PER_PAUSE = 10
 
 
 @dataclass(frozen=True)
@@ -86,7 +89,10 @@ class Controller(Generic[K]):
                 group.create_task(self._work())
 
     async def _work(self) -> None:
-        while True:
+        for number in itertools.count(1):
+            if number % KEYS_PER_PAUSE == 0:
+                # A reconcile that finds nothing to do never waits. Thousands would hold up the renewal of the lease.
+                await asyncio.sleep(0)
             key = await self.queue.get()
             started = self._clock.monotonic()
             try:
