@@ -13,7 +13,7 @@ from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.apps.v1.stateful_set_pb2 import StatefulSet
 from steersman.clock import to_timestamp
 from steersman.controller.controller import Result
-from steersman.controller.indexes import BY_NAMESPACE, namespace_of
+from steersman.controller.indexes import BY_LABEL, BY_NAMESPACE, label_of, namespace_of, selected_by
 from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Concerned, Manager
 from steersman.controller.status import write_status
@@ -54,6 +54,7 @@ class DisruptionController:
         self._workloads = {kinds.of(kind): manager.informer(kind) for kind in WORKLOADS}
         self._budgets.add_index(BY_NAMESPACE, namespace_of)
         self._pods.add_index(BY_NAMESPACE, namespace_of)
+        self._pods.add_index(BY_LABEL, label_of)
         watches: dict[type[Message], Concerned] = {
             Pod: self._budgets_of,
             **dict.fromkeys(WORKLOADS, self._scaled_budgets),
@@ -93,8 +94,7 @@ class DisruptionController:
         if budget is None:
             return None
         now = self._clock.now()
-        candidates = self._pods.shared.by_index(BY_NAMESPACE, key.namespace)
-        pods = [pod for pod in candidates if planning.covers(budget, pod.metadata.labels)]
+        pods = selected_by(self._pods.shared, key.namespace, planning.selector_of(budget))
         try:
             scale = await self._scale(budget, pods) if planning.needs_scale(budget) else 0
         except UnknownScaleError as error:

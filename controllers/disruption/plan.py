@@ -41,11 +41,14 @@ class DisruptedPods:
         return min(self.expected.values()) + DELETION_TIMEOUT if self.expected else None
 
 
+def selector_of(budget: PodDisruptionBudget) -> selectors.Selector:
+    """Return the selector of a budget; a budget without one has no pods."""
+    return selectors.of_message(budget.spec.selector) if budget.spec.HasField("selector") else selectors.NOTHING
+
+
 def covers(budget: PodDisruptionBudget, labels: Mapping[str, str]) -> bool:
-    """Return whether a pod counts for a budget of its namespace; a budget without a selector has no pods."""
-    if not budget.spec.HasField("selector"):
-        return False
-    return selectors.of_message(budget.spec.selector).matches(labels)
+    """Return whether a pod counts for a budget of its namespace."""
+    return selector_of(budget).matches(labels)
 
 
 def needs_scale(budget: PodDisruptionBudget) -> bool:

@@ -11,8 +11,8 @@ from steersman.autoscaling.v2.horizontal_pod_autoscaler_pb2 import (
     HorizontalPodAutoscalerStatus,
 )
 from steersman.controller.controller import Result
-from steersman.controller.indexes import BY_NAMESPACE, namespace_of
-from steersman.controller.informer import Key
+from steersman.controller.indexes import BY_LABEL, BY_NAMESPACE, label_of, namespace_of, selected_by
+from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Manager
 from steersman.controller.status import write_status
 from steersman.core.v1.pod_pb2 import Pod
@@ -47,6 +47,8 @@ class HorizontalPodAutoscalerController:
         self._autoscalers = manager.informer(HorizontalPodAutoscaler)
         self._pods = manager.informer(Pod)
         self._pods.add_index(BY_NAMESPACE, namespace_of)
+        self._pods.add_index(BY_LABEL, label_of)
+        self._autoscalers.add_index(BY_NAMESPACE, namespace_of)
         self._histories: dict[Key, ScalingHistory] = {}
         self._selectors: dict[Key, selectors.Selector] = {}
         manager.reconciler(HorizontalPodAutoscaler, when=_is_relevant, workers=8)(self.reconcile)
@@ -75,7 +77,7 @@ class HorizontalPodAutoscalerController:
         if not selector.requirements:
             return self._fail(autoscaler, ACTIVE, "InvalidSelector", "the scale of the target has no selector")
         self._selectors[key] = selector
-        pods = self._selected(key.namespace, selector)
+        pods = selected_by(self._pods.shared, key.namespace, selector)
         rivals = self._rivals(key, pods)
         if rivals:
             text = (
@@ -108,17 +110,14 @@ class HorizontalPodAutoscalerController:
         self._recorder.event(autoscaler, "Warning", reason, message)
         return planning.failed_status(autoscaler, condition, reason, message, self._clock.now())
 
-    def _selected(self, namespace: str, selector: selectors.Selector) -> list[Pod]:
-        pods = self._pods.shared.by_index(BY_NAMESPACE, namespace)
-        return [pod for pod in pods if selector.matches(pod.metadata.labels)]
-
     def _rivals(self, key: Key, pods: Sequence[Pod]) -> list[str]:
         """Return the names of other autoscalers whose targets select some of the same pods."""
+        others = map(key_of, self._autoscalers.shared.by_index(BY_NAMESPACE, key.namespace))
         return sorted(
             other.name
-            for other, selector in self._selectors.items()
+            for other in others
             if other != key
-            and other.namespace == key.namespace
+            and (selector := self._selectors.get(other)) is not None
             and any(selector.matches(pod.metadata.labels) for pod in pods)
         )
 

@@ -14,6 +14,7 @@ from steersman.rules.owners import controller_of
 
 if TYPE_CHECKING:
     from steersman.core.v1 import Pod, Service
+    from steersman.rules.selectors import Selector
 
 BY_UID, BY_NAMESPACE, BY_CONTROLLER, BY_NODE = "uid", "namespace", "controller", "node"
 BY_LABEL, BY_SELECTOR = "label", "selector"
@@ -59,6 +60,13 @@ def with_labels(objects: SharedObjects[Any], namespace: str, labels: Mapping[str
     """
     found = min((objects.by_index(BY_LABEL, _label(namespace, *label)) for label in sorted(labels.items())), key=len)
     return [obj for obj in found if all(obj.metadata.labels.get(key) == value for key, value in labels.items())]
+
+
+def selected_by(pods: SharedObjects[Pod], namespace: str, selector: Selector) -> list[Pod]:
+    """Return the pods of a namespace that a selector matches. Needs the indexes `BY_LABEL` and `BY_NAMESPACE`."""
+    exact = {each.key: value for each in selector.requirements if (value := selector.exact(each.key)) is not None}
+    found = with_labels(pods, namespace, exact) if exact else pods.by_index(BY_NAMESPACE, namespace)
+    return [pod for pod in found if selector.matches(pod.metadata.labels)]
 
 
 def selector_of(service: Service) -> list[str]:
