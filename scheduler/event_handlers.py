@@ -10,7 +10,7 @@ from google.protobuf.message import Message
 from steersman.apps.v1 import ReplicaSet
 from steersman.client import Api
 from steersman.clock import Clock
-from steersman.controller.informer import Informer
+from steersman.controller.informer import Informer, key_of
 from steersman.rules import selectors
 from steersman.rules.selectors import SelectorError
 
@@ -66,7 +66,9 @@ class EventHandlers:
         """Add an informer whose events wake the scheduling loop."""
 
         def handle(old: T | None, new: T | None) -> None:
-            handler(old, new, self._clock.monotonic())
+            # The handlers keep the objects and change none, so the informer's copy would double the memory.
+            shared = informer.shared.get(key_of(new)) if new is not None else None
+            handler(old, shared, self._clock.monotonic())
             self._wake()
 
         informer: Informer[T] = Informer(resource, clock=self._clock)
