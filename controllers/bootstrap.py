@@ -43,6 +43,7 @@ from controllers.nfs_class import NFSClassController
 from controllers.node import controller as node
 from controllers.node.controller import NodeController
 from controllers.persistent_volume.controller import PersistentVolumeController
+from controllers.persistent_volume.deleted_data import PurgeController, RecoveryController
 from controllers.persistent_volume.local_class import LocalClassController
 from controllers.persistent_volume.missing_data import MissingDataController
 from controllers.persistent_volume.provisioner import VolumeProvisioner
@@ -154,6 +155,10 @@ CONTROLLERS: dict[str, Setup] = {
     ),
     "missing-volume-data": lambda manager, settings: (
         settings.node_channel and MissingDataController(manager, CSIClient(manager, settings.node_channel))
+    ),
+    "deleted-volume-data": lambda manager, settings: (
+        settings.node_channel and RecoveryController(manager, CSIClient(manager, settings.node_channel)),
+        settings.node_channel and PurgeController(manager, CSIClient(manager, settings.node_channel)),
     ),
     "ephemeral-volume": lambda manager, _: EphemeralVolumeController(manager),
     "volumesnapshot": lambda manager, settings: (

@@ -288,6 +288,7 @@ class Agent:
             self.runtime,
             ImageCollector(images, self.runtime, clock, limits),
             self._storage_limits,
+            self.drivers,
             clock,
             workers=self.pods.workers,
             on_change=self.node.wake,

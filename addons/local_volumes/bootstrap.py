@@ -7,20 +7,23 @@ import errno
 import os
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import csi
 import grpc
-from csi import csi_pb2, registration_pb2
+from csi import csi_pb2, deleted_volumes_pb2, registration_pb2
 from google.protobuf.message import Message
 from steersman import errors
 from steersman._base.log import get_logger
+from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.service_handler import handler_of
 
 from addons.local_volumes.controller import Controller
+from addons.local_volumes.deleted_service import DeletedVolumesService
 from addons.local_volumes.file_systems import FileSystemError
 from addons.local_volumes.node import Node
 from addons.local_volumes.pool import Pool, PoolError
@@ -33,7 +36,8 @@ log = get_logger(__name__)
 THREADS = 16
 RETRY_S = 30.0
 STOP_GRACE_S = 2.0
-NAME, SOCKET = "local.steersman", "local.sock"
+EXPIRY_PERIOD_S = 10.0
+SOCKET = "local.sock"
 _Service, _Expansion = csi.PluginCapability.Service, csi.PluginCapability.VolumeExpansion
 _CAPABILITIES = (
     csi.PluginCapability(service=_Service(type=_Service.CONTROLLER_SERVICE)),
@@ -101,7 +105,8 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
         return
     threads = ThreadPoolExecutor(THREADS, "csi")
     controller, node = Controller(pool, settings.node_name), Node(pool, settings.node_name)
-    identity = Identity(NAME, _CAPABILITIES)
+    deleted = DeletedVolumesService(pool)
+    identity = Identity(DRIVER, _CAPABILITIES)
     services = csi_pb2.DESCRIPTOR.services_by_name
     server = GrpcServer(
         [
@@ -109,6 +114,7 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
             handler_of(services["Identity"], identity),
             handler_of(services["Controller"], InThreads(controller, threads)),
             handler_of(services["Node"], InThreads(node, threads)),
+            handler_of(deleted_volumes_pb2.DESCRIPTOR.services_by_name["DeletedVolumes"], InThreads(deleted, threads)),
         ],
         services=[service.full_name for service in services.values()],
     )
@@ -120,17 +126,28 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
     await server.start()
     await server.set_serving(True)
     log.info("serving", socket=str(settings.registrations / SOCKET), free_bytes=pool.free_bytes())
-    await stop.wait()
+    await _repeat(deleted.expire, stop)
     await server.stop(STOP_GRACE_S)
     threads.shutdown(cancel_futures=True)
     pool.close()
+
+
+async def _repeat(expire: Callable[[], None], stop: asyncio.Event) -> None:
+    while not stop.is_set():
+        try:
+            await asyncio.to_thread(expire)
+        except OSError as error:
+            log.warning("cannot delete expired data, retrying", error=str(error))
+        with suppress(TimeoutError):
+            async with asyncio.timeout(EXPIRY_PERIOD_S):
+                await stop.wait()
 
 
 async def _open_pool(settings: DriverSettings, stop: asyncio.Event) -> Pool | None:
     said = ""
     while not stop.is_set():
         try:
-            return await asyncio.to_thread(Pool, settings.root, settings.pool_bytes)
+            return await asyncio.to_thread(Pool, settings.root, settings.pool_bytes, settings.node_name)
         except PoolError as error:
             if str(error) != said:
                 said = str(error)

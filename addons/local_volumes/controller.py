@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import threading
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -13,18 +12,16 @@ import csi
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import Int64Value
 from steersman.errors import AlreadyExists, Conflict, Exhausted, FailedPrecondition, Invalid
+from steersman.rules.volumes.local_volumes import TOPOLOGY
 
 from addons.local_volumes import file_systems, loop_devices, requests
 from addons.local_volumes.file_systems import BLOCK, EXT4_BYTES_MIN
 from addons.local_volumes.pool import Pool
-from addons.local_volumes.records import Record, clone, id_of, is_id
+from addons.local_volumes.records import Record, allocated_bytes, clone, id_of, is_id
 from component_base import mounts
 
 T = TypeVar("T")
 
-TOPOLOGY = "topology.local.steersman/node"
-# How long the deletion of a volume waits for its release.
-RELEASE_S = 5.0
 # Pods that are not root can write, as with the local-path provisioner of k3s and kind.
 NEW_VOLUME_MODE = 0o777
 _RPC = csi.ControllerServiceCapability.RPC
@@ -47,8 +44,6 @@ class Controller:
         """Serve a pool on a node."""
         self._pool = pool
         self._node = node_name
-        # One change at a time, so that volumes never promise more space than there is.
-        self._lock = threading.Lock()
 
     def controller_get_capabilities(
         self, _request: csi.ControllerGetCapabilitiesRequest
@@ -64,7 +59,7 @@ class Controller:
         wanted = requests.kind(request.volume_capabilities)
         if not self._is_here(request.accessibility_requirements.requisite):
             raise Exhausted(f"volumes of this driver are on node {self._node}, which the topology excludes")
-        with self._lock:
+        with self._pool.lock:
             record = self._pool.volumes.get(id_of(request.name))
             if record is not None:
                 _check_same(record, request, wanted)
@@ -85,7 +80,7 @@ class Controller:
         if source is not None:
             kind, made_for, origin = requests.kind_of_copy(wanted, source[0]), source[0].file_system_bytes, source[0].id
         record = Record(id_of(request.name), request.name, size, kind, made_for, origin, time.time(), size)
-        self._check_space(size)
+        self._pool.make_room(size)
 
         def fill(image: Path) -> None:
             if source is not None:
@@ -113,11 +108,6 @@ class Controller:
     def _is_here(self, topologies: Sequence[csi.Topology]) -> bool:
         return not topologies or any(each.segments.get(TOPOLOGY, self._node) == self._node for each in topologies)
 
-    def _check_space(self, needed: int) -> None:
-        free = self._pool.free_bytes()
-        if needed > free:
-            raise Exhausted(f"node {self._node} has {free} bytes left for volumes, and {needed} are needed")
-
     def _volume(self, record: Record) -> csi.Volume:
         made = csi.Volume(volume_id=record.id, capacity_bytes=record.bytes)
         made.accessible_topology.add(segments={TOPOLOGY: self._node})
@@ -127,24 +117,9 @@ class Controller:
         """Delete a volume that is not staged."""
         if not request.volume_id:
             raise Invalid("volume ID is missing")
-        if not is_id(request.volume_id):
-            return csi.DeleteVolumeResponse()
-        # The object of a pod may be deleted moments before its node has unmounted the volume.
-        deadline = time.monotonic() + RELEASE_S
-        while self._is_used(request.volume_id) and time.monotonic() < deadline:
-            time.sleep(0.05)
-        with self._lock:
-            if self._is_used(request.volume_id):
-                raise FailedPrecondition(f"volume {request.volume_id} is in use on node {self._node}")
+        with self._pool.released(request.volume_id):
             self._pool.volumes.delete(request.volume_id)
         return csi.DeleteVolumeResponse()
-
-    def _is_used(self, identifier: str) -> bool:
-        if self._pool.volumes.get(identifier) is None:
-            return False
-        device = loop_devices.find(self._pool.volumes.image(identifier))
-        # Without a mount here, only a mount namespace that copied ours still has it, or a process that ends.
-        return device is not None and (device.is_kept or bool(mounts.of_device(device.number)))
 
     def validate_volume_capabilities(
         self, request: csi.ValidateVolumeCapabilitiesRequest
@@ -183,11 +158,11 @@ class Controller:
         self, request: csi.ControllerExpandVolumeRequest
     ) -> csi.ControllerExpandVolumeResponse:
         """Make an image larger; the node makes the device and its file system larger."""
-        with self._lock:
+        with self._pool.lock:
             record = requests.known(self._pool.volumes, request.volume_id, "volume")
             size = requests.size(request.capacity_range, record.bytes)
             if size > record.bytes:
-                self._check_space(size - record.bytes)
+                self._pool.make_room(size - record.bytes)
                 # The image first: it may be larger than the record says, but never smaller.
                 os.truncate(self._pool.volumes.image(record.id), size)
                 self._pool.volumes.update(record.id, bytes=size, reserved_bytes=size)
@@ -198,7 +173,7 @@ class Controller:
         requests.check_name(request.name)
         if not request.source_volume_id:
             raise Invalid("source volume ID is missing")
-        with self._lock:
+        with self._pool.lock:
             record = self._pool.snapshots.get(id_of(request.name))
             if record is None:
                 record = self._snapshot(request)
@@ -211,8 +186,8 @@ class Controller:
         image = self._pool.volumes.image(volume.id)
         _flush(image)
         # When the volume is written again, the snapshot keeps the old blocks.
-        reserved = min(image.stat().st_blocks * 512, volume.bytes)
-        self._check_space(reserved)
+        reserved = min(allocated_bytes(image), volume.bytes)
+        self._pool.make_room(reserved)
         record = Record(
             id=id_of(request.name),
             name=request.name,
@@ -230,7 +205,7 @@ class Controller:
         """Delete a snapshot. Volumes that were made from it have their own data."""
         if not request.snapshot_id:
             raise Invalid("snapshot ID is missing")
-        with self._lock:
+        with self._pool.lock:
             if is_id(request.snapshot_id):
                 self._pool.snapshots.delete(request.snapshot_id)
         return csi.DeleteSnapshotResponse()

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import csi
 from steersman.errors import FailedPrecondition, Invalid, NotFound
+from steersman.rules.volumes.local_volumes import TOPOLOGY
 
 from addons.local_volumes import file_systems, loop_devices, requests
-from addons.local_volumes.controller import TOPOLOGY
 from addons.local_volumes.file_systems import BLOCK
 from addons.local_volumes.loop_devices import LoopDevice
 from addons.local_volumes.pool import BLOCK_DEVICES, Pool

@@ -7,24 +7,31 @@ import os
 import secrets
 import shutil
 import subprocess
+import threading
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path
 from typing import IO
 
 from steersman._base import atomic_file, formats
 from steersman._base.log import get_logger
+from steersman.errors import Exhausted, FailedPrecondition
 
 from addons.local_volumes import file_systems, loop_devices
+from addons.local_volumes.deleted import DeletedVolumes
 from addons.local_volumes.file_systems import MIB, XFS, FileSystemError
-from addons.local_volumes.records import Records
+from addons.local_volumes.records import Records, allocated_bytes
 from component_base import mounts
 
 log = get_logger(__name__)
 
 GIB = 1024 * MIB
 POOL_BYTES_MIN = GIB
-RELEASE_S = 10.0
+RELEASE_S = TRIM_S = 10.0
+# How long the deletion of a volume waits for its release.
+UNMOUNT_S = 5.0
 # Shares of the disk that a pool of the default size takes, and that no pool may take.
 DEFAULT_SHARE, FREE_SHARE = 0.5, 0.05
 # XFS needs space for its own trees, also for those of shared blocks.
@@ -47,24 +54,30 @@ class Pool:
         owner: name of its loop devices; computers may share a kernel, and have the same folders.
         volumes: the volumes.
         snapshots: the snapshots.
+        deleted: the kept data of deleted volumes.
+        node: name of the node.
+        lock: held for each change, so that volumes never promise more space than there is.
     """
 
-    def __init__(self, root: Path, size_bytes: int) -> None:
+    def __init__(self, root: Path, size_bytes: int, node: str = "") -> None:
         """Open the pool, and make it first if it does not exist.
 
         Args:
             root: folder for everything of the driver.
             size_bytes: size of the pool; 0: half of the free disk. An existing pool can only grow.
+            node: name of the node, for messages.
 
         Raises:
             PoolError: see the class.
             UnsupportedFormat: a newer release has used the pool.
         """
         self.root = root
+        self.node = node
+        self.lock = threading.Lock()
         _check_requirements()
         try:
             atomic_file.make_directory(root, 0o700)
-            self._lock = _lock(root / "lock")
+            self._lock_file = _lock(root / "lock")
             formats.mark_directory(root, formats.LOCAL_VOLUMES)
             self.owner = _owner(root) or _new_owner(root)
             self._mount = root / "pool"
@@ -72,12 +85,13 @@ class Pool:
             self._open(root / "pool.img", size_bytes)
             self.volumes = Records(self._mount / "volumes")
             self.snapshots = Records(self._mount / "snapshots")
+            self.deleted = DeletedVolumes(self._mount / "deleted", self.volumes)
         except (OSError, FileSystemError) as error:
             raise PoolError(f"cannot use the pool of volumes in {root}: {error}") from error
 
     def _open(self, image: Path, size_bytes: int) -> None:
         present = image.stat().st_size if image.exists() else 0
-        wanted = _size(image.parent, size_bytes, present, _allocated(image) if present else 0)
+        wanted = _size(image.parent, size_bytes, present, allocated_bytes(image) if present else 0)
         if not present:
             fresh = image.with_suffix(".new")
             fresh.unlink(missing_ok=True)
@@ -97,19 +111,83 @@ class Pool:
             file_systems.grow_mounted(XFS, device, self._mount)
 
     def free_bytes(self) -> int:
-        """Return the space that no volume or snapshot may need, and that the disk really has."""
+        """Return the space that no volume or snapshot may need, and that the disk has. Kept data counts as free."""
+        kept = sum(each.allocated_bytes for each in self.deleted.oldest_first())
+        return max(0, self._unpromised_bytes(kept) + kept)
+
+    def _unpromised_bytes(self, kept: int) -> int:
+        """Return the free space beside `kept` bytes of deleted volumes; negative if more than that is promised."""
         pool, disk = os.statvfs(self._mount), os.statvfs(self.root)
-        records = [*self.volumes.every(), *self.snapshots.every()]
-        reserved = sum(record.reserved_bytes for record in records)
+        reserved = sum(record.reserved_bytes for record in (*self.volumes.every(), *self.snapshots.every())) + kept
         size = int(pool.f_blocks * pool.f_frsize * (1 - OVERHEAD_SHARE))
         used = (pool.f_blocks - pool.f_bfree) * pool.f_frsize
         # Other files may have taken the disk below the sparse pool.
         promised = max(0, reserved - used)
-        return max(0, min(size - reserved, disk.f_bavail * disk.f_frsize - promised))
+        return min(size - reserved, disk.f_bavail * disk.f_frsize - promised)
+
+    def make_room(self, needed: int, *, recovered: str = "") -> None:
+        """Purge deleted volumes, oldest first, until more bytes can be promised. The caller holds the lock.
+
+        Args:
+            needed: the bytes.
+            recovered: key of the kept data that the bytes are for, which stays.
+
+        Raises:
+            Exhausted: all of them would not be enough. None was purged.
+        """
+        if needed > (free := self.free_bytes()):
+            raise Exhausted(f"node {self.node} has {free} bytes left for volumes, and {needed} are needed")
+        kept = self.deleted.oldest_first()
+        missing = needed - self._unpromised_bytes(sum(each.allocated_bytes for each in kept))
+        missing -= sum(each.allocated_bytes for each in kept if each.key == recovered)
+        victims = []
+        for each in kept:
+            if missing > 0 and each.key != recovered:
+                victims.append(each)
+                missing -= each.allocated_bytes
+        for each in victims:
+            self.deleted.purge(each, "its space is needed")
+        if victims:
+            self.trim()
+
+    def trim(self) -> None:
+        """Wait until the disk has the space of deleted files back. XFS frees and discards them in the background."""
+        deadline = time.monotonic() + TRIM_S
+        before = (-1, -1)
+        while time.monotonic() < deadline:
+            mounts.sync(self._mount)
+            now = (os.statvfs(self._mount).f_bfree, allocated_bytes(self.root / "pool.img") // MIB)
+            if now == before:
+                return
+            before = now
+            time.sleep(0.1)
+
+    @contextmanager
+    def released(self, identifier: str) -> Iterator[None]:
+        """Hold the lock for a volume that is not staged, or does not exist.
+
+        Raises:
+            FailedPrecondition: it is in use.
+        """
+        # The object of a pod may be deleted moments before its node has unmounted the volume.
+        deadline = time.monotonic() + UNMOUNT_S
+        while self._is_used(identifier) and time.monotonic() < deadline:
+            time.sleep(0.05)
+        with self.lock:
+            if self._is_used(identifier):
+                raise FailedPrecondition(f"volume {identifier} is in use on node {self.node}")
+            yield
+
+    def _is_used(self, identifier: str) -> bool:
+        if self.volumes.get(identifier) is None:
+            return False
+        device = loop_devices.find(self.volumes.image(identifier))
+        # Without a mount here, only a mount namespace that copied ours still has it, or a process that ends.
+        return device is not None and (device.is_kept or bool(mounts.of_device(device.number)))
 
     def close(self) -> None:
         """Release the lock. The pool stays mounted, because pods use its volumes."""
-        self._lock.close()
+        self._lock_file.close()
 
 
 def clean_up(root: Path) -> None:
@@ -140,10 +218,6 @@ def _owner(root: Path) -> str:
 def _new_owner(root: Path) -> str:
     atomic_file.write(root / "owner", secrets.token_hex(8))
     return _owner(root)
-
-
-def _allocated(path: Path) -> int:
-    return path.stat().st_blocks * 512
 
 
 def _size(folder: Path, wanted: int, present: int, allocated: int) -> int:

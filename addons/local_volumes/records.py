@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import os
 import re
 import shutil
 from collections.abc import Callable
@@ -31,7 +32,7 @@ class Record:
         bytes: its size.
         kind: its file system, or "block".
         file_system_bytes: the size that its file system has been made for.
-        source: ID of the volume or snapshot whose data it began with; empty: none.
+        source: ID of the volume, snapshot or deleted volume whose data it began with; empty: none.
         created_s: when it was made, in seconds since the epoch.
         reserved_bytes: what it may need in the pool.
     """
@@ -44,6 +45,11 @@ class Record:
     source: str
     created_s: float
     reserved_bytes: int
+
+    @classmethod
+    def read(cls, folder: Path) -> Record:
+        """Return the record in a volume's directory. Raises OSError, ValueError or TypeError."""
+        return cls(**json.loads((folder / "record").read_text()))
 
 
 def id_of(name: str) -> str:
@@ -67,7 +73,7 @@ class Records:
         for path in folder.iterdir():
             if is_id(path.name):
                 try:
-                    self._known[path.name] = Record(**json.loads((path / "record").read_text()))
+                    self._known[path.name] = Record.read(path)
                 except (OSError, ValueError, TypeError) as error:
                     log.error("cannot read the record of a volume, leaving its data", path=str(path), error=str(error))
             elif path.name.startswith(_UNFINISHED):
@@ -109,10 +115,34 @@ class Records:
     def delete(self, identifier: str) -> None:
         """Delete a volume or snapshot with its data. Idempotent."""
         if self._known.pop(identifier, None) is not None:
-            doomed = self._folder / f"{_UNFINISHED}{identifier}"
-            shutil.rmtree(doomed, ignore_errors=True)
-            atomic_file.rename(self._folder / identifier, doomed)
-            shutil.rmtree(doomed)
+            remove_tree(self._folder / identifier)
+
+    def move_out(self, identifier: str, folder: Path) -> None:
+        """Turn a volume into a directory elsewhere in the pool."""
+        atomic_file.rename(self._folder / identifier, folder)
+        del self._known[identifier]
+
+    def move_in(self, folder: Path, record: Record) -> None:
+        """Turn a directory with a synced image, elsewhere in the pool, into a volume."""
+        # The image first: it may be larger than the record says, but never smaller.
+        os.truncate(folder / "image", record.bytes)
+        atomic_file.sync_tree(folder / "image")
+        atomic_file.write(folder / "record", _encode(record))
+        atomic_file.rename(folder, self._folder / record.id)
+        self._known[record.id] = record
+
+
+def remove_tree(folder: Path) -> None:
+    """Delete a directory as a whole. A killed driver leaves it complete, or under a name that is not an ID."""
+    doomed = folder.with_name(f"{_UNFINISHED}{folder.name}")
+    shutil.rmtree(doomed, ignore_errors=True)
+    atomic_file.rename(folder, doomed)
+    shutil.rmtree(doomed)
+
+
+def allocated_bytes(path: Path) -> int:
+    """Return the space that a sparse file takes."""
+    return path.stat().st_blocks * 512
 
 
 def clone(source: Path, image: Path) -> None:

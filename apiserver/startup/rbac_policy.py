@@ -376,6 +376,12 @@ _CONTROLLERS: dict[str, list[Row]] = {
         (READ, _STORAGE, "csinodes"),
         (READ, _CORE, "nodes"),
     ],
+    "deleted-volume-data-controller": [
+        (f"{READ} create update", _CORE, "persistentvolumes"),
+        (READ, _CORE, "persistentvolumeclaims"),
+        (READ, _STORAGE, "csinodes storageclasses"),
+        (f"{READ} update", _CORE, "nodes"),
+    ],
     "volume-snapshot-controller": [
         (f"{READ} create update patch delete", _SNAPSHOT, "volumesnapshotcontents"),
         (f"{READ} update patch", _SNAPSHOT, "volumesnapshots"),

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import csi
 import grpc
-from csi import csi_pb2
 from google.protobuf.message import Message
 from steersman import errors
 from steersman.controller.informer import Key, key_of
@@ -128,7 +127,7 @@ class CSIClient:
 
     async def _call(self, node: DriverNode, method: str, request: Message, response: type[M]) -> M:
         stub: Any = self._node_channel(node.name, node.address).unary_unary(
-            f"/{csi_pb2.DESCRIPTOR.package}.{method}",
+            f"/{request.DESCRIPTOR.file.package}.{method}",
             request_serializer=type(request).SerializeToString,
             response_deserializer=response.FromString,
         )

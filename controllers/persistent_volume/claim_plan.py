@@ -4,6 +4,7 @@ claim                        volumes                       step
 new                          a matching one                Bind(volume)
 new                          none, class provisions        Provision(provisioner)
 new, WaitForFirstConsumer    -                             Wait until the scheduler has chosen a node
+new, undoes a deletion       none is reserved for it       Wait until the deleted data is recovered
 bound                        its volume was deleted        Lose
 bound                        its node lacks the data       Lose, until the data is back
 """
@@ -66,6 +67,11 @@ def plan(
     if claim.volume:
         return _bind_named(claim, named)
     found = list(volumes)
+    if claim.undo_of:
+        recovered = next((volume for volume in found if volume.claim_uid == claim.uid), None)
+        if recovered is not None:
+            return Bind(recovered.name)
+        return Wait("WaitForDeletedData", f"waiting for the data of the deleted claim {claim.undo_of}")
     reserved = [volume for volume in found if volume.belongs_to(claim) and volume.suffices(claim)]
     is_delayed = storage_class is not None and storage_class.delayed
     # With WaitForFirstConsumer the scheduler chooses among the volumes, since it knows which nodes reach them.

@@ -10,6 +10,7 @@ from steersman import errors
 from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.resource import ResourceClient
+from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.rules.volumes.persistent_volumes import DEFAULT_CLASS, default_class
 from steersman.snapshot.v1.volume_snapshot_class_pb2 import VolumeSnapshotClass
 from steersman.storage.v1.csi_node_pb2 import CSINode
@@ -21,7 +22,7 @@ M = TypeVar("M", bound=Message)
 
 log = structlog.get_logger(__name__)
 
-NAME, DRIVER = "local", "local.steersman"
+NAME = "local"
 
 
 def local_class(*, is_default: bool) -> StorageClass:

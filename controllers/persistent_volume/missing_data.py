@@ -14,12 +14,12 @@ from steersman.controller.informer import Key, key_of
 from steersman.controller.manager import Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
+from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.rules.volumes.persistent_volumes import DATA_MISSING
 from steersman.storage.v1.csi_node_pb2 import CSINode
 
 from controllers.csi.client import CSIClient
 from controllers.csi.driver_node import affinity_terms, is_reachable
-from controllers.persistent_volume.local_class import DRIVER
 
 log = structlog.get_logger(__name__)
 

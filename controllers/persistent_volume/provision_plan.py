@@ -13,12 +13,14 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.rules.pods.node_affinity import NodeTerm
 from steersman.rules.volumes.csi_volumes import volume_capability
+from steersman.rules.volumes.local_volumes import DRIVER, KEEP_HOURS
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
 from steersman.rules.volumes.persistent_volumes import StorageClass as ClassValue
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 
 from controllers.csi import parameters
 from controllers.csi.driver_node import DriverNode
+from controllers.persistent_volume import retention
 
 # Keeps a volume's object until its driver has deleted the storage. The names are those of Kubernetes' provisioner.
 FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
@@ -154,6 +156,8 @@ def persistent_volume(
     volume = PersistentVolume()
     volume.metadata.name = volume_name(claim)
     volume.metadata.annotations[PROVISIONED_BY] = driver
+    if driver == DRIVER and retention.is_temporary(claim):
+        volume.metadata.annotations[KEEP_HOURS] = "0"
     volume.metadata.finalizers.append(FINALIZER)
     spec, source = volume.spec, volume.spec.persistent_volume_source.csi
     size = made.capacity_bytes or quantity.whole(claim.spec.resources.requests["storage"].value)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 
 import csi
 import grpc
@@ -16,7 +17,8 @@ from steersman.controller.workqueue import WorkQueue
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
-from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY, PROVISIONER, SELECTED_NODE, class_of
+from steersman.rules.volumes.local_volumes import DRIVER
+from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY, PROVISIONER, SELECTED_NODE, UNDO_OF, class_of
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
@@ -26,6 +28,7 @@ from controllers.csi import parameters
 from controllers.csi.client import WORKERS, CSIClient
 from controllers.csi.driver_node import DriverNode, affinity_terms, pick
 from controllers.persistent_volume import provision_plan as planning
+from controllers.persistent_volume import retention
 from controllers.persistent_volume.data_source import DataSources, snapshot_source
 from controllers.persistent_volume.provision_plan import ProvisioningError, Source
 
@@ -60,7 +63,7 @@ def _is_requested_anew(old: PersistentVolumeClaim | None, new: PersistentVolumeC
         return True
     before, after = old.metadata.annotations, new.metadata.annotations
     is_scheduled = SELECTED_NODE in after and SELECTED_NODE not in before
-    return is_scheduled or before.get(PROVISIONER) != after.get(PROVISIONER)
+    return is_scheduled or any(before.get(each) != after.get(each) for each in (PROVISIONER, UNDO_OF))
 
 
 def attached_volume(attachment: VolumeAttachment) -> list[str]:
@@ -136,7 +139,7 @@ class VolumeProvisioner:
             return None
         driver = claim.metadata.annotations.get(PROVISIONER, "")
         storage_class = self._classes.get(Key("", claim.spec.storage_class_name))
-        is_wanted = key in self._undecided or not is_terminating(claim)
+        is_wanted = key in self._undecided or not (is_terminating(claim) or claim.metadata.annotations.get(UNDO_OF))
         if claim.spec.volume_name or self._volumes.shared.get(Key("", planning.volume_name(claim))) is not None:
             self._undecided.pop(key, None)
         elif is_wanted and storage_class is not None:
@@ -335,8 +338,20 @@ class VolumeProvisioner:
                 f"no ready node with driver {source.driver} reaches the volume. If its node is gone for good, remove "
                 f"the finalizer {planning.FINALIZER} and delete the volume"
             )
+        if source.driver == DRIVER:
+            # A node of an earlier release keeps nothing.
+            with suppress(errors.Unsupported):
+                await self._keep(volume, node)
+                return
         request = csi.DeleteVolumeRequest(
             volume_id=source.volume_handle,
             secrets=await self._drivers.secrets(planning.deletion_secret(volume)),
         )
         await self._drivers.call(node, "Controller/DeleteVolume", request, csi.DeleteVolumeResponse)
+
+    async def _keep(self, volume: PersistentVolume, node: DriverNode) -> None:
+        """Delete a local volume, whose node keeps the data for a while."""
+        request, warning = retention.keep_request(volume, self._classes.get(Key("", volume.spec.storage_class_name)))
+        if warning:
+            self._recorder.event(volume, "Warning", "InvalidAnnotation", warning)
+        await self._drivers.call(node, "DeletedVolumes/Keep", request, csi.KeepResponse)

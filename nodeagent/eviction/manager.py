@@ -6,10 +6,12 @@ import asyncio
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+import csi
 import structlog
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.quantity import QuantityError
+from steersman.rules.volumes.local_volumes import DRIVER
 
 from nodeagent.config import AgentConfig
 from nodeagent.cri.runtime import RuntimeService
@@ -18,9 +20,11 @@ from nodeagent.eviction import ranking, signals, thresholds
 from nodeagent.eviction.image_collector import ImageCollector
 from nodeagent.eviction.pressure import DISKS, PressureState
 from nodeagent.eviction.ranking import PodUse
-from nodeagent.eviction.signals import IMAGE_DISK, MEMORY, PROCESSES
+from nodeagent.eviction.signals import DISK, IMAGE_DISK, MEMORY, PROCESSES
 from nodeagent.eviction.thresholds import Threshold
 from nodeagent.node.cgroups import Cgroups
+from nodeagent.plugins.channel import PluginError
+from nodeagent.plugins.csi_drivers import CSIDrivers
 from nodeagent.pod.plan import grace_of
 from nodeagent.pod.resources import qos_class
 from nodeagent.volumes.storage_limits import StorageLimits
@@ -31,10 +35,11 @@ log = structlog.get_logger(__name__)
 IMAGES_PERIOD_S = 300.0
 # Time until the resources of an evicted pod are free; then the next one is evicted.
 STOP_TIMEOUT_S = 30.0
+PURGE_TIMEOUT_S = 30.0
 
 
 class EvictionManager:
-    """Keeps the node usable: removes unused images, then evicts pods.
+    """Keeps the node usable: removes unused images and the data of deleted volumes, then evicts pods.
 
     Attributes:
         state: the pressure on the node.
@@ -46,6 +51,7 @@ class EvictionManager:
         runtime: RuntimeService,
         images: ImageCollector,
         storage: StorageLimits,
+        drivers: CSIDrivers,
         clock: Clock,
         *,
         workers: Callable[[], Iterable[PodWorker]],
@@ -58,6 +64,7 @@ class EvictionManager:
             runtime: the container runtime.
             images: removes unused images.
             storage: measures the disk usage of pods.
+            drivers: the storage drivers, of which the local one keeps deleted volumes.
             clock: the clock.
             workers: returns the workers of all pods.
             on_change: called when a condition of the node begins or ends.
@@ -66,6 +73,7 @@ class EvictionManager:
         self._runtime = runtime
         self._images = images
         self._storage = storage
+        self._drivers = drivers
         self._clock = clock
         self._workers = workers
         self._on_change = on_change
@@ -112,6 +120,10 @@ class EvictionManager:
             freed = await self._images.collect(self.state.available.get(IMAGE_DISK), urgent=True)
             if freed and threshold not in self.observe():
                 return
+        if threshold.signal in (DISK, IMAGE_DISK):
+            while await self._purge_deleted_volume(self._config.root if threshold.signal == DISK else self._image_root):
+                if threshold not in self.observe():
+                    return
         candidates = ranking.ranked(await self._measure(threshold.signal), threshold.signal)
         if not candidates:
             log.warning("the node is short of a resource, and no pod can be evicted", signal=threshold.signal)
@@ -126,6 +138,19 @@ class EvictionManager:
         deadline = self._clock.monotonic() + grace_s + STOP_TIMEOUT_S
         while worker.is_running and self._clock.monotonic() < deadline:
             await self._clock.sleep(0.1)
+
+    async def _purge_deleted_volume(self, disk: Path) -> bool:
+        """Delete the oldest data of a deleted volume on a disk; return whether there was any."""
+        driver = self._drivers.get(DRIVER)
+        if driver is None:
+            return False
+        method, request = "/localvolumes.v1.DeletedVolumes/FreeDisk", csi.FreeDiskRequest(path=str(disk))
+        try:
+            answer = await driver.channel.call(method, request, csi.PurgeResponse, timeout_s=PURGE_TIMEOUT_S)
+        except PluginError as error:
+            log.warning("cannot purge deleted volumes", error=error.message)
+            return False
+        return answer.volumes > 0
 
     async def _measure(self, signal: str) -> list[PodUse]:
         """Return the running pods that may be evicted, with their usage of a scarce resource."""

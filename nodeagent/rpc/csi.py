@@ -1,4 +1,4 @@
-"""The services csi.v1.Controller and csi.v1.Identity, which forward each call to a driver on this node.
+"""Forwards csi.v1.Controller, csi.v1.Identity and the services of the local driver to a driver on this node.
 
 The controllers provision, attach and resize volumes through them, so that drivers need no sidecars.
 """
@@ -9,14 +9,17 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import grpc
-from csi import csi_pb2
+from csi import csi_pb2, deleted_volumes_pb2
 
 from nodeagent.plugins.channel import PluginError
 from nodeagent.plugins.csi_drivers import CSIDrivers
 
-SERVICES: tuple[str, ...] = tuple(
-    csi_pb2.DESCRIPTOR.services_by_name[name].full_name for name in ("Identity", "Controller")
+_FORWARDED = (
+    csi_pb2.DESCRIPTOR.services_by_name["Identity"],
+    csi_pb2.DESCRIPTOR.services_by_name["Controller"],
+    deleted_volumes_pb2.DESCRIPTOR.services_by_name["DeletedVolumes"],
 )
+SERVICES: tuple[str, ...] = tuple(service.full_name for service in _FORWARDED)
 DRIVER_KEY = "csi-driver"
 # For callers without a deadline.
 TIMEOUT_MAX_S = 600.0
@@ -25,7 +28,7 @@ Context = grpc.aio.ServicerContext[Any, Any]
 
 
 def handlers(drivers: CSIDrivers) -> list[grpc.GenericRpcHandler]:
-    """Return the handlers of both services. The metadata entry `csi-driver` of a call names its driver."""
+    """Return the handlers of the services. The metadata entry `csi-driver` of a call names its driver."""
     return [
         grpc.method_handlers_generic_handler(
             service.full_name,
@@ -37,8 +40,7 @@ def handlers(drivers: CSIDrivers) -> list[grpc.GenericRpcHandler]:
                 for method in service.methods
             },
         )
-        for service in csi_pb2.DESCRIPTOR.services_by_name.values()
-        if service.full_name in SERVICES
+        for service in _FORWARDED
     ]
 
 

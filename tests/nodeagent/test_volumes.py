@@ -144,6 +144,24 @@ async def test_files_outlive_their_pod_and_a_full_volume_says_so(storage: Storag
     assert "No space left on device" in await cluster.exec("reader", "cat", "/data/said")
 
 
+async def test_the_data_of_deleted_volumes_goes_under_disk_pressure(storage: Storage) -> None:
+    cluster, driver = storage.cluster, storage.driver
+    made = await asyncio.to_thread(driver.create, "deleted", 4)
+    driver.call("DeletedVolumes", "Keep", volume_id=made.volume_id, origin=csi.Origin(uid="u"), keep_seconds=3600)
+    kept = driver.root / "pool" / "deleted"
+    assert list(kept.iterdir())
+    await cluster.stop()
+    # Less than everything is always available.
+    cluster.configure(eviction_hard="nodefs.available<100%")
+    try:
+        await cluster.start()
+        await cluster.until(lambda: not list(kept.iterdir()), 30)
+    finally:
+        await cluster.stop()
+        cluster.configure(eviction_hard="")
+        await cluster.start()
+
+
 async def test_a_volume_grows_while_its_pod_runs(storage: Storage) -> None:
     cluster, api = storage.cluster, storage.api
     volume = await storage.claim("data")

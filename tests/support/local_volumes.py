@@ -13,7 +13,7 @@ from typing import Any
 
 import csi
 import grpc
-from csi import csi_pb2
+from csi import csi_pb2, deleted_volumes_pb2
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
@@ -22,6 +22,7 @@ from tests.support.eventually import eventually_sync
 
 MIB = 1024 * 1024
 _Mode = csi.VolumeCapability.AccessMode
+_SERVICES = {**csi_pb2.DESCRIPTOR.services_by_name, **deleted_volumes_pb2.DESCRIPTOR.services_by_name}
 
 
 def mounted(fs_type: str = "", *options: str, mode: Any = _Mode.SINGLE_NODE_WRITER) -> csi.VolumeCapability:
@@ -47,6 +48,9 @@ class Driver:
     @property
     def socket(self) -> Path:
         return self.registrations / "local.sock"
+
+    def image(self, volume: str) -> Path:
+        return self.root / "pool" / "volumes" / volume / "image"
 
     def start(self, *flags: str) -> None:
         """Start the driver, and wait until it answers."""
@@ -84,10 +88,10 @@ class Driver:
         if self._channel is None:
             options = [("grpc.use_local_subchannel_pool", 1)]
             self._channel = grpc.insecure_channel(f"unix:{self.socket}", options=options)
-        rpc = csi_pb2.DESCRIPTOR.services_by_name[service].methods_by_name[method]
+        rpc = _SERVICES[service].methods_by_name[method]
         request: type[Message] = GetMessageClass(rpc.input_type)
         call = self._channel.unary_unary(
-            f"/csi.v1.{service}/{method}",
+            f"/{_SERVICES[service].full_name}/{method}",
             request_serializer=request.SerializeToString,
             response_deserializer=GetMessageClass(rpc.output_type).FromString,
         )
@@ -111,12 +115,12 @@ class Driver:
 
 
 @contextmanager
-def running_driver() -> Iterator[Driver]:
+def running_driver(*flags: str, node: str = "n1") -> Iterator[Driver]:
     """A driver in a folder of its own, with nothing left of it afterwards."""
-    driver = Driver(Path(tempfile.mkdtemp(prefix="sv-", dir="/tmp")))
+    driver = Driver(Path(tempfile.mkdtemp(prefix="sv-", dir="/tmp")), node=node)
     with leftovers.recorded(remove_abandoned, driver.folder):
         try:
-            driver.start()
+            driver.start(*flags)
             yield driver
         finally:
             driver.clean_up()

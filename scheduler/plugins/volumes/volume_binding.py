@@ -158,7 +158,7 @@ def volume_needs(pod: Template, cluster: Cluster) -> VolumeNeeds:
             else:
                 needs.bound.append(volume)
             continue
-        if claim.volume or not claim.class_name:
+        if claim.volume or claim.undo_of or not claim.class_name:
             immediate = True
             continue
         storage_class = storage.classes.get(claim.class_name)

@@ -27,6 +27,8 @@ BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
 BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
 # On a volume that its node does not have; the value is the node.
 DATA_MISSING = "steersman.io/data-missing-on"
+# On a new claim: the UID of a deleted claim of its namespace, whose data it gets. It never gets another volume.
+UNDO_OF = "steersman.io/undo-of"
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 # On a claim: the provisioner that is asked for its volume. On a volume: the provisioner that made it and deletes it.
 PROVISIONER, PROVISIONED_BY = "volume.kubernetes.io/storage-provisioner", "pv.kubernetes.io/provisioned-by"
@@ -86,6 +88,7 @@ class VolumeClaim:
         lost: whether its volume was deleted.
         deleting: whether it is being deleted.
         owner: uid of its controller, or empty.
+        undo_of: uid of the deleted claim whose data it gets, or empty.
     """
 
     key: ClaimKey
@@ -102,6 +105,7 @@ class VolumeClaim:
     lost: bool = False
     deleting: bool = False
     owner: str = ""
+    undo_of: str = ""
 
 
 @dataclass(frozen=True)
@@ -229,6 +233,7 @@ def claim_of(message: PersistentVolumeClaim) -> VolumeClaim:
         lost=message.status.phase == "Lost",
         deleting=metadata.HasField("deletion_timestamp"),
         owner=owner,
+        undo_of=annotations.get(UNDO_OF, ""),
     )
 
 
