@@ -62,6 +62,7 @@ from controllers.volume_attachment.attacher import VolumeAttacher
 from controllers.volume_attachment.controller import AttachmentController
 from controllers.volume_attributes import VolumeAttributesController
 from controllers.volume_expansion.controller import ExpansionController
+from controllers.volume_move.controller import VolumeMoveController
 from controllers.volume_protection import StorageProtection
 from controllers.volume_snapshot.controller import SnapshotController
 from controllers.volume_snapshot.snapshotter import Snapshotter
@@ -159,6 +160,9 @@ CONTROLLERS: dict[str, Setup] = {
     "deleted-volume-data": lambda manager, settings: (
         settings.node_channel and RecoveryController(manager, CSIClient(manager, settings.node_channel)),
         settings.node_channel and PurgeController(manager, CSIClient(manager, settings.node_channel)),
+    ),
+    "volume-move": lambda manager, settings: (
+        settings.node_channel and VolumeMoveController(manager, CSIClient(manager, settings.node_channel))
     ),
     "ephemeral-volume": lambda manager, _: EphemeralVolumeController(manager),
     "volumesnapshot": lambda manager, settings: (

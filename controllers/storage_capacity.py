@@ -15,6 +15,7 @@ from steersman.controller.manager import Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
+from steersman.rules.volumes.volume_moves import status_of
 from steersman.storage.v1.csi_driver_pb2 import CSIDriver
 from steersman.storage.v1.csi_node_pb2 import CSINode
 from steersman.storage.v1.csi_storage_capacity_pb2 import CSIStorageCapacity
@@ -84,7 +85,10 @@ class StorageCapacityController:
         )(self.reconcile)
 
     def _nodes_of(self, old: PersistentVolume | None, new: PersistentVolume | None) -> Iterable[Key]:
-        """Return the nodes whose storage a new, deleted or larger volume changes."""
+        """Return the nodes whose storage a new, deleted, larger or moved volume changes."""
+        moved = status_of(old) if old is not None else None
+        if moved is not None and (new is None or status_of(new) is None):
+            yield from (Key("", moved.move.source), Key("", moved.move.target))
         if old is not None and new is not None and old.spec.capacity == new.spec.capacity:
             return
         volume = last_known(old, new)

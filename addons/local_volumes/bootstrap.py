@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from typing import Any
 
 import csi
 import grpc
-from csi import csi_pb2, deleted_volumes_pb2, registration_pb2
+from csi import csi_pb2, deleted_volumes_pb2, registration_pb2, volume_transfer_pb2
 from google.protobuf.message import Message
 from steersman import errors
 from steersman._base.log import get_logger
@@ -27,6 +27,8 @@ from addons.local_volumes.deleted_service import DeletedVolumesService
 from addons.local_volumes.file_systems import FileSystemError
 from addons.local_volumes.node import Node
 from addons.local_volumes.pool import Pool, PoolError
+from addons.local_volumes.transfer.receiver import Receiver
+from addons.local_volumes.transfer.sender import Sender
 from addons.nfs_volumes import bootstrap as nfs_volumes
 from component_base.csi_identity import Identity
 
@@ -105,7 +107,8 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
         return
     threads = ThreadPoolExecutor(THREADS, "csi")
     controller, node = Controller(pool, settings.node_name), Node(pool, settings.node_name)
-    deleted = DeletedVolumesService(pool)
+    deleted, sender, receiver = DeletedVolumesService(pool), Sender(pool), Receiver(pool)
+    transfer = volume_transfer_pb2.DESCRIPTOR.services_by_name
     identity = Identity(DRIVER, _CAPABILITIES)
     services = csi_pb2.DESCRIPTOR.services_by_name
     server = GrpcServer(
@@ -115,6 +118,8 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
             handler_of(services["Controller"], InThreads(controller, threads)),
             handler_of(services["Node"], InThreads(node, threads)),
             handler_of(deleted_volumes_pb2.DESCRIPTOR.services_by_name["DeletedVolumes"], InThreads(deleted, threads)),
+            handler_of(transfer["VolumeSender"], InThreads(sender, threads)),
+            handler_of(transfer["VolumeReceiver"], InThreads(receiver, threads)),
         ],
         services=[service.full_name for service in services.values()],
     )
@@ -126,16 +131,17 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
     await server.start()
     await server.set_serving(True)
     log.info("serving", socket=str(settings.registrations / SOCKET), free_bytes=pool.free_bytes())
-    await _repeat(deleted.expire, stop)
+    await _expire((deleted.expire, sender.expire, receiver.expire), stop)
     await server.stop(STOP_GRACE_S)
     threads.shutdown(cancel_futures=True)
     pool.close()
 
 
-async def _repeat(expire: Callable[[], None], stop: asyncio.Event) -> None:
+async def _expire(steps: Sequence[Callable[[], None]], stop: asyncio.Event) -> None:
     while not stop.is_set():
         try:
-            await asyncio.to_thread(expire)
+            for step in steps:
+                await asyncio.to_thread(step)
         except OSError as error:
             log.warning("cannot delete expired data, retrying", error=str(error))
         with suppress(TimeoutError):

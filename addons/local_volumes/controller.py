@@ -18,7 +18,6 @@ from addons.local_volumes import file_systems, loop_devices, requests
 from addons.local_volumes.file_systems import BLOCK, EXT4_BYTES_MIN
 from addons.local_volumes.pool import Pool
 from addons.local_volumes.records import Record, allocated_bytes, clone, id_of, is_id
-from component_base import mounts
 
 T = TypeVar("T")
 
@@ -101,7 +100,7 @@ class Controller:
         if source.HasField("volume"):
             found = requests.known(self._pool.volumes, source.volume.volume_id, "volume")
             image = self._pool.volumes.image(found.id)
-            _flush(image)
+            loop_devices.flush(image)
             return found, image
         return None
 
@@ -162,6 +161,7 @@ class Controller:
             record = requests.known(self._pool.volumes, request.volume_id, "volume")
             size = requests.size(request.capacity_range, record.bytes)
             if size > record.bytes:
+                self._pool.check_unsealed(record.id)
                 self._pool.make_room(size - record.bytes)
                 # The image first: it may be larger than the record says, but never smaller.
                 os.truncate(self._pool.volumes.image(record.id), size)
@@ -184,7 +184,7 @@ class Controller:
     def _snapshot(self, request: csi.CreateSnapshotRequest) -> Record:
         volume = requests.known(self._pool.volumes, request.source_volume_id, "volume")
         image = self._pool.volumes.image(volume.id)
-        _flush(image)
+        loop_devices.flush(image)
         # When the volume is written again, the snapshot keeps the old blocks.
         reserved = min(allocated_bytes(image), volume.bytes)
         self._pool.make_room(reserved)
@@ -231,14 +231,6 @@ def _check_same(record: Record, request: csi.CreateVolumeRequest, wanted: str) -
     same_use = wanted == record.kind or (not wanted and record.kind != BLOCK)
     if not fits or not same_use or record.source != origin:
         raise AlreadyExists(f"volume {request.name!r} exists with another size, file system or source")
-
-
-def _flush(image: Path) -> None:
-    """Write to a volume's image what programs have written to its file system, if it is mounted."""
-    device = loop_devices.find(image)
-    if device is not None:
-        for target in mounts.of_device(device.number)[:1]:
-            mounts.sync(target)
 
 
 def _snapshot(record: Record) -> csi.Snapshot:

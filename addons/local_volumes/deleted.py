@@ -69,7 +69,7 @@ class DeletedVolumes:
 
     def oldest_first(self) -> list[Tombstone]:
         """Return all tombstones."""
-        return sorted(self._known.values(), key=lambda each: each.deleted_s)
+        return sorted(self._known.copy().values(), key=lambda each: each.deleted_s)
 
     def record(self, key: str) -> Record | None:
         """Return the record that a volume had; None if its data is not kept."""

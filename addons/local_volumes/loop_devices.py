@@ -16,6 +16,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from component_base import mounts
+
 CONTROL = Path("/dev/loop-control")
 _DEVICES = Path("/sys/block")
 _MAJOR = 7
@@ -91,6 +93,14 @@ def find(image: Path) -> LoopDevice | None:
         return LoopDevice.of(descriptor)
     finally:
         os.close(descriptor)
+
+
+def flush(image: Path) -> None:
+    """Write to an image what programs have written to its file system, if it is mounted."""
+    device = find(image)
+    if device is not None:
+        for target in mounts.of_device(device.number)[:1]:
+            mounts.sync(target)
 
 
 def resize(device: LoopDevice) -> None:

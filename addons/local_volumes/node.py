@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import errno
 import os
-import threading
-from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -40,7 +38,6 @@ class Node:
         """Serve a pool on a node."""
         self._pool = pool
         self._node = node_name
-        self._locks: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 
     def node_get_info(self, _request: csi.NodeGetInfoRequest) -> csi.NodeGetInfoResponse:
         """Describe the node."""
@@ -59,7 +56,7 @@ class Node:
     @contextmanager
     def _volume(self, identifier: str) -> Iterator[tuple[Record, Path]]:
         """Yield a volume and its image, with no other call for it."""
-        with self._locks[requests.known(self._pool.volumes, identifier, "volume").id]:
+        with self._pool.volume_locks[requests.known(self._pool.volumes, identifier, "volume").id]:
             record = requests.known(self._pool.volumes, identifier, "volume")
             yield record, self._pool.volumes.image(record.id)
 
@@ -68,6 +65,7 @@ class Node:
         staging = requests.path(request.staging_target_path, "staging_target_path")
         with self._volume(request.volume_id) as (record, image):
             requests.check_kind(record, request.volume_capability)
+            self._pool.check_unsealed(record.id)
             name = loop_devices.tag(self._pool.owner, record.id)
             is_block = record.kind == BLOCK
             if is_block:
@@ -100,6 +98,9 @@ class Node:
         staging = requests.path(request.staging_target_path, "staging_target_path")
         with self._volume(request.volume_id) as (record, image):
             if record.kind != BLOCK:
+                # A mount namespace that copied ours keeps the file system mounted, with its unwritten data.
+                with suppress(OSError):
+                    loop_devices.flush(image)
                 _unmount(staging)
             elif (device := loop_devices.find(image)) is not None:
                 if _published(device):

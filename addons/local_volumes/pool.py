@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from hashlib import sha256
@@ -17,7 +18,7 @@ from typing import IO
 
 from steersman._base import atomic_file, formats
 from steersman._base.log import get_logger
-from steersman.errors import Exhausted, FailedPrecondition
+from steersman.errors import Conflict, Exhausted, FailedPrecondition
 
 from addons.local_volumes import file_systems, loop_devices
 from addons.local_volumes.deleted import DeletedVolumes
@@ -37,7 +38,8 @@ DEFAULT_SHARE, FREE_SHARE = 0.5, 0.05
 # XFS needs space for its own trees, also for those of shared blocks.
 OVERHEAD_SHARE = 0.03
 
-
+# The name of the outgoing snapshot that seals its volume.
+FINAL_PASS = "final"
 # Exists if block devices may be attached, which outlive their driver.
 BLOCK_DEVICES = "block-devices"
 
@@ -54,8 +56,11 @@ class Pool:
         owner: name of its loop devices; computers may share a kernel, and have the same folders.
         volumes: the volumes.
         snapshots: the snapshots.
+        outgoing: the snapshots of volumes that are being copied to another node; each is a pass.
+        incoming: the copies of volumes from other nodes, until they become volumes.
         deleted: the kept data of deleted volumes.
         node: name of the node.
+        volume_locks: by ID, held while a volume is staged or unstaged; taken before `lock`.
         lock: held for each change, so that volumes never promise more space than there is.
     """
 
@@ -73,6 +78,7 @@ class Pool:
         """
         self.root = root
         self.node = node
+        self.volume_locks: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
         self.lock = threading.Lock()
         _check_requirements()
         try:
@@ -85,6 +91,8 @@ class Pool:
             self._open(root / "pool.img", size_bytes)
             self.volumes = Records(self._mount / "volumes")
             self.snapshots = Records(self._mount / "snapshots")
+            self.outgoing = Records(self._mount / "outgoing")
+            self.incoming = Records(self._mount / "incoming")
             self.deleted = DeletedVolumes(self._mount / "deleted", self.volumes)
         except (OSError, FileSystemError) as error:
             raise PoolError(f"cannot use the pool of volumes in {root}: {error}") from error
@@ -118,7 +126,8 @@ class Pool:
     def _unpromised_bytes(self, kept: int) -> int:
         """Return the free space beside `kept` bytes of deleted volumes; negative if more than that is promised."""
         pool, disk = os.statvfs(self._mount), os.statvfs(self.root)
-        reserved = sum(record.reserved_bytes for record in (*self.volumes.every(), *self.snapshots.every())) + kept
+        stores = (self.volumes, self.snapshots, self.outgoing, self.incoming)
+        reserved = kept + sum(record.reserved_bytes for store in stores for record in store.every())
         size = int(pool.f_blocks * pool.f_frsize * (1 - OVERHEAD_SHARE))
         used = (pool.f_blocks - pool.f_bfree) * pool.f_frsize
         # Other files may have taken the disk below the sparse pool.
@@ -173,10 +182,19 @@ class Pool:
         deadline = time.monotonic() + UNMOUNT_S
         while self._is_used(identifier) and time.monotonic() < deadline:
             time.sleep(0.05)
-        with self.lock:
+        with self.volume_locks[identifier], self.lock:
             if self._is_used(identifier):
                 raise FailedPrecondition(f"volume {identifier} is in use on node {self.node}")
             yield
+
+    def is_sealed(self, identifier: str) -> bool:
+        """Return whether a volume must not change, because its final state is being copied to another node."""
+        return any(each.source == identifier and each.name == FINAL_PASS for each in self.outgoing.every())
+
+    def check_unsealed(self, identifier: str) -> None:
+        """Check that a volume may change. Raises `Conflict`."""
+        if self.is_sealed(identifier):
+            raise Conflict(f"volume {identifier} is being moved from node {self.node} to another node")
 
     def _is_used(self, identifier: str) -> bool:
         if self.volumes.get(identifier) is None:

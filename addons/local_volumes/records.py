@@ -85,7 +85,7 @@ class Records:
 
     def every(self) -> list[Record]:
         """Return all records, ordered by ID."""
-        return [self._known[identifier] for identifier in sorted(self._known)]
+        return sorted(self._known.copy().values(), key=lambda record: record.id)
 
     def image(self, identifier: str) -> Path:
         """Return the path of an image."""
@@ -120,6 +120,10 @@ class Records:
     def move_out(self, identifier: str, folder: Path) -> None:
         """Turn a volume into a directory elsewhere in the pool."""
         atomic_file.rename(self._folder / identifier, folder)
+        self.forget(identifier)
+
+    def forget(self, identifier: str) -> None:
+        """Drop the record of a directory that was moved away."""
         del self._known[identifier]
 
     def move_in(self, folder: Path, record: Record) -> None:

@@ -382,6 +382,12 @@ _CONTROLLERS: dict[str, list[Row]] = {
         (READ, _STORAGE, "csinodes storageclasses"),
         (f"{READ} update", _CORE, "nodes"),
     ],
+    "volume-move-controller": [
+        (f"{READ} update", _CORE, "persistentvolumes"),
+        (f"{READ} delete", _CORE, "pods"),
+        (READ, _STORAGE, "csinodes storageclasses"),
+        (READ, _CORE, "nodes"),
+    ],
     "volume-snapshot-controller": [
         (f"{READ} create update patch delete", _SNAPSHOT, "volumesnapshotcontents"),
         (f"{READ} update patch", _SNAPSHOT, "volumesnapshots"),

@@ -21,6 +21,7 @@ from steer.flags.kubectl_flags import shared_option, shared_value
 if TYPE_CHECKING:
     from google.protobuf.message import Message
     from steersman import errors
+    from steersman._base.transport import Channel
     from steersman.client import Api
     from steersman.config import Context
 
@@ -163,6 +164,17 @@ def run(ctx: click.Context, namespace: str | None, work: Callable[[Api], Awaitab
 
     with report_errors():
         return interrupts.run(main())
+
+
+def scheduler_channel(ctx: click.Context, namespace: str | None, address: str | None = None) -> Channel | None:
+    """Open a channel to the scheduler with the credentials of the context; None if its address is not known."""
+    from dataclasses import replace
+
+    from steersman.client import open_channel
+
+    context = load_context(ctx, namespace)
+    address = address or context.scheduler
+    return open_channel(replace(context, server=address, server_name="scheduler")) if address else None
 
 
 def open_api(context: Context, flags: GlobalOptions) -> Api:

@@ -19,6 +19,7 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
 from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY, PROVISIONER, SELECTED_NODE, UNDO_OF, class_of
+from steersman.rules.volumes.volume_moves import status_of
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 from steersman.storage.v1.volume_attachment_pb2 import VolumeAttachment
@@ -303,7 +304,8 @@ class VolumeProvisioner:
             ApiError: the driver failed.
         """
         volume = self._volumes.get(key)
-        if volume is None:
+        # A move ends first, and decides which node has the data.
+        if volume is None or status_of(volume) is not None:
             return
         driver = volume.metadata.annotations.get(PROVISIONED_BY, "")
         source = volume.spec.persistent_volume_source.csi

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import grpc
-from csi import csi_pb2, deleted_volumes_pb2
+from csi import csi_pb2, deleted_volumes_pb2, volume_transfer_pb2
 
 from nodeagent.plugins.channel import PluginError
 from nodeagent.plugins.csi_drivers import CSIDrivers
@@ -18,6 +18,7 @@ _FORWARDED = (
     csi_pb2.DESCRIPTOR.services_by_name["Identity"],
     csi_pb2.DESCRIPTOR.services_by_name["Controller"],
     deleted_volumes_pb2.DESCRIPTOR.services_by_name["DeletedVolumes"],
+    *volume_transfer_pb2.DESCRIPTOR.services_by_name.values(),
 )
 SERVICES: tuple[str, ...] = tuple(service.full_name for service in _FORWARDED)
 DRIVER_KEY = "csi-driver"

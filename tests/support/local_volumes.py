@@ -13,7 +13,7 @@ from typing import Any
 
 import csi
 import grpc
-from csi import csi_pb2, deleted_volumes_pb2
+from csi import csi_pb2, deleted_volumes_pb2, volume_transfer_pb2
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
@@ -22,7 +22,11 @@ from tests.support.eventually import eventually_sync
 
 MIB = 1024 * 1024
 _Mode = csi.VolumeCapability.AccessMode
-_SERVICES = {**csi_pb2.DESCRIPTOR.services_by_name, **deleted_volumes_pb2.DESCRIPTOR.services_by_name}
+_SERVICES = {
+    **csi_pb2.DESCRIPTOR.services_by_name,
+    **deleted_volumes_pb2.DESCRIPTOR.services_by_name,
+    **volume_transfer_pb2.DESCRIPTOR.services_by_name,
+}
 
 
 def mounted(fs_type: str = "", *options: str, mode: Any = _Mode.SINGLE_NODE_WRITER) -> csi.VolumeCapability:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Mapping
+from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -13,6 +14,7 @@ from steersman.client import Api
 from steer import session
 from steer.drain.cordon import nodes, set_unschedulable
 from steer.drain.drain_plan import DrainOptions, DrainPlan, name_of, plan
+from steer.drain.node_volumes import NodeVolumes, warn_about_pinned
 from steer.errors import FAILED, CommandError, print_error
 from steer.flags.params import DURATION, MANAGER, Command, dry_run_option
 from steer.output.progress import ProgressLine
@@ -28,6 +30,7 @@ Examples:
   steer drain n1 --ignore-daemonsets                     evict all pods, respecting disruption budgets
   steer drain n1 --ignore-daemonsets --delete-emptydir-data --timeout 5m
   steer drain n1 --pod-selector app=web                  evict only these pods
+  steer drain n1 --ignore-daemonsets --move-volumes      also move local volumes to other nodes
   steer drain n1 --dry-run                               only show which pods would be evicted
   steer uncordon n1                                      allow new pods again
 """
@@ -70,6 +73,11 @@ Examples:
     metavar="SECONDS",
     help="Do not wait for pods whose deletion started more than this many seconds ago; 0 waits for all.",
 )
+@click.option(
+    "--move-volumes",
+    is_flag=True,
+    help="Copy local volumes to other nodes while their pods run, and evict each pod for the last difference.",
+)
 @dry_run_option
 @click.pass_context
 def command(
@@ -84,12 +92,16 @@ def command(
     timeout: float,
     disable_eviction: bool,
     skip_wait_for_delete_timeout: int,
+    move_volumes: bool,
     dry_run: str,
 ) -> None:
     """Drain nodes in preparation for maintenance: cordon them and evict their pods.
 
     Evictions that a PodDisruptionBudget refuses are retried. If a pod would be lost (see --force,
     --delete-emptydir-data, --ignore-daemonsets), no pod is evicted and the node stays cordoned.
+
+    A pod with a local volume can run on another node only with --move-volumes. An interrupted move continues when the
+    command is run again; steer uncordon cancels it.
     """
     rules = DrainOptions(ignore_daemonsets, delete_emptydir_data, force)
 
@@ -108,11 +120,43 @@ def command(
         _check(target, decided)
         waited = [pod for pod in decided.go if not _is_stuck(pod, skip_wait_for_delete_timeout)]
         evictor = PodEvictor(api, None if grace_period < 0 else grace_period, dry_run, evict=not disable_eviction)
-        left = await evictor.run(waited, timeout or None)
+        deadline = asyncio.get_running_loop().time() + timeout if timeout else None
+        if move_volumes:
+            evicted = await move(api, target, decided, evictor, deadline)
+            waited = [pod for pod in waited if pod.metadata.uid not in evicted]
+        else:
+            await warn_about_pinned(api, target.name, decided.go)
+        left = await evictor.run(waited, deadline and deadline - asyncio.get_running_loop().time())
         if left:
             names = ", ".join(name_of(pod) for pod in left)
             raise CommandError(f"{target}: timed out after {timeout:g} s; remaining pods: {names}")
         results.show(await target.fetch(api), "drained")
+
+    async def move(
+        api: Api, target: Target, decided: DrainPlan, evictor: PodEvictor, deadline: float | None
+    ) -> set[str]:
+        """Move the volumes of a node; return the UIDs of the pods that were evicted for that."""
+        # A copy may take hours, and outlasts a restart of the apiserver.
+        api.wait_for_server = True
+        async with AsyncExitStack() as stack:
+            scheduler = session.scheduler_channel(ctx, None)
+            if scheduler is not None:
+                stack.push_async_callback(scheduler.close)
+            volumes = NodeVolumes(api, scheduler, target.name, Results(None, dry_run))
+            planned = await volumes.plan(decided.go, pod_selector)
+            if dry_run != "none":
+                for group, node in planned:
+                    volumes.show(group, node)
+                return set()
+            try:
+                async with asyncio.timeout_at(deadline):
+                    await volumes.move([group for group, _ in planned], lambda pods: evictor.run(pods, None))
+            except TimeoutError:
+                raise CommandError(
+                    f"{target}: timed out after {timeout:g} s while moving volumes; run the command again to continue, "
+                    f"or steer uncordon {target.name} to cancel"
+                ) from None
+        return {pod.metadata.uid for group, _ in planned for pod in group.pods}
 
     raise SystemExit(session.run(ctx, None, work))
 

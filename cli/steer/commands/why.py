@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -60,8 +60,7 @@ def command(
         if any(item.name is None for item in named):
             named = [session.parse_one_name(what)]
         diagnoses = []
-        address = scheduler or session.load_context(ctx, namespace).scheduler
-        channel = _channel(ctx, namespace, address) if address else None
+        channel = session.scheduler_channel(ctx, namespace, scheduler)
         try:
             for item in named:
                 try:
@@ -90,16 +89,6 @@ def command(
     session.run(ctx, namespace, work)
     if missing:
         ctx.exit(NOT_FOUND)
-
-
-def _channel(ctx: click.Context, namespace: str | None, address: str) -> Any:
-    """Open a channel to the scheduler with the credentials of the context."""
-    from dataclasses import replace
-
-    from steersman.client import open_channel
-
-    context = session.load_context(ctx, namespace)
-    return open_channel(replace(context, server=address, server_name="scheduler"))
 
 
 def lines(answer: Explanation, *, in_colour: bool) -> list[str]:

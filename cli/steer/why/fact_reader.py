@@ -89,7 +89,7 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
     if kind.kind in ("Pod", "Job", *WORKLOADS):
         facts = replace(facts, lacks_kube_api=await is_kube_api_enabled(api) is False)
     is_lost_claim = kind.kind == "PersistentVolumeClaim" and obj.status.phase == "Lost"
-    if is_lost_claim or not all(map(is_ready, facts.nodes)):
+    if is_lost_claim or not all(is_ready(node) and not node.spec.unschedulable for node in facts.nodes):
         volumes = await _or_nothing(api.persistentvolumes.list())
         bound = {each.spec.claim_ref.name: each for each in volumes if _is_bound_in(each, namespace)}
         facts = replace(facts, volumes=bound)

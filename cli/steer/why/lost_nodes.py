@@ -1,4 +1,4 @@
-"""Findings about pods and volumes whose node is off or unreachable."""
+"""Findings about pods and volumes whose node is off, unreachable or cordoned."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from steersman.core.v1 import Node, Pod
 from steersman.rules.conditions import condition, is_ready
 from steersman.rules.nodes import failover
 from steersman.rules.owners import controller_of
-from steersman.rules.volumes.persistent_volumes import nodes_of_volume
+from steersman.rules.volumes import volume_moves
+from steersman.rules.volumes.persistent_volumes import claims_in, nodes_of_volume
 
 from steer.why.facts import Facts, Finding, ago, one_line
 
@@ -33,6 +34,28 @@ def stranded_volumes(facts: Facts[Object], claims: Iterable[str]) -> Iterator[Fi
                 (),
                 (f"start node {name} (local cluster: steer node start {name}); the pods of the claim continue there",),
             )
+
+
+def pinned_volumes(facts: Facts[Pod]) -> Iterator[Finding]:
+    """Yield the claims of a pending pod whose local volumes are on a cordoned node."""
+    cordoned = {node.metadata.name for node in facts.nodes if node.spec.unschedulable and is_ready(node)}
+    for claim in claims_in(facts.obj):
+        volume = facts.volumes.get(claim)
+        if volume is None or (node := volume_moves.node_of(volume)) not in cordoned:
+            continue
+        if (status := volume_moves.status_of(volume)) is not None:
+            yield Finding(
+                f"the data of claim {claim} is being moved from node {node} to node {status.move.target}",
+                (one_line(status.message),) if status.message else (),
+                (f"wait, or cancel the move: steer uncordon {node}",),
+            )
+            continue
+        failure = volume.metadata.annotations.get(volume_moves.FAILURE)
+        yield Finding(
+            f"the data of claim {claim} is on node {node}, which is cordoned",
+            (f"the last move failed: {one_line(failure)}",) if failure else (),
+            (f"move it to another node: steer drain {node} --ignore-daemonsets --move-volumes",),
+        )
 
 
 def _state(node: Node) -> str:

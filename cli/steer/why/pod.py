@@ -154,6 +154,7 @@ def _unscheduled(facts: Facts[Pod]) -> Iterator[Finding | None]:
         )
         return
     yield from _claims(facts)
+    yield from lost_nodes.pinned_volumes(facts)
     scheduled = condition(pod, "PodScheduled")
     if scheduled is not None and scheduled.status == "False":
         if pod.status.nominated_node_name:

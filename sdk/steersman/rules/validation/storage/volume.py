@@ -12,6 +12,7 @@ from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import show, violation
 from steersman.rules.validation.pods.scheduling import node_selector
 from steersman.rules.validation.storage import claim
+from steersman.rules.volumes import volume_moves
 
 if TYPE_CHECKING:
     from steersman.core.v1 import (
@@ -207,9 +208,21 @@ def volume_update(new: PersistentVolume, old: PersistentVolume) -> list[FieldVio
         found += violation("spec", "the volume source is immutable")
     if new.spec.volume_mode != old.spec.volume_mode:
         found += violation("spec.volumeMode", "field is immutable")
-    if old.spec.HasField("node_affinity") and new.spec.node_affinity != old.spec.node_affinity:
+    if (
+        old.spec.HasField("node_affinity")
+        and new.spec.node_affinity != old.spec.node_affinity
+        and not _is_moved(new, old)
+    ):
         found += violation("spec.nodeAffinity", "may not change once it is set")
     return found
+
+
+def _is_moved(new: PersistentVolume, old: PersistentVolume) -> bool:
+    """Return whether a local volume gets the node that its data was copied to."""
+    status = volume_moves.status_of(old)
+    if status is None or status.phase != volume_moves.SWITCHING:
+        return False
+    return volume_moves.node_of(new) == status.move.target
 
 
 def _place(obj: PersistentVolume) -> PersistentVolumeSource:
