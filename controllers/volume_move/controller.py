@@ -223,7 +223,7 @@ class VolumeMoveController:
         for each in volumes.members:
             request, _ = retention.keep_request(each, self._classes.get(Key("", each.spec.storage_class_name)))
             # Not the claim's UID: an undo of its deletion must never get this outdated data.
-            request.origin.uid = each.metadata.uid
+            request.origin.uid = f"{each.metadata.uid}/{move.source}"
             if has_source:
                 await self._transfer(move, each).delete_original(request)
             self._recorder.event(each, "Normal", "Moved", f"moved from node {move.source} to node {move.target}")
@@ -244,6 +244,9 @@ class VolumeMoveController:
 
     async def _cancel(self, volumes: MovingVolumes, reason: str) -> None:
         move = volumes.move
+        if any((status := moves.status_of(each)) and status.phase == SWITCHING for each in volumes.members):
+            # Before the seals go: a target that returns must not get its outdated copy published.
+            await volumes.set_status(COPYING, reason)
         has_source = await self._node(move.source) is not None
         for each in volumes.members:
             if moves.status_of(each) is not None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import subprocess
 from pathlib import Path
 
 import pytest
+from steersman.rules.volumes.volume_moves import REQUEST
 
-from tests.e2e.cluster import World, cut_power, world
+from tests.e2e.cluster import STEER, World, cut_power, world
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
@@ -58,7 +60,31 @@ def both_ready(made: World) -> bool:
     return [pod["metadata"]["name"] for pod in made.pods()] == ["db-0", "db-1"]
 
 
-def test_a_database_keeps_its_volumes_through_power_cuts_and_growth() -> None:
+def move_database(made: World) -> None:
+    """Drain the node of db-0, first against a disruption budget."""
+    eventually_sync(lambda: both_ready(made), 90)
+    before = made.json("pod", "db-0")
+    node = before["spec"]["nodeName"]
+    drain = ("drain", node, "--pod-selector", "statefulset.kubernetes.io/pod-name=db-0")
+    assert "use --move-volumes" in made.run(*drain, "--dry-run").err
+    made.steer("create", "pdb", "db", "--selector", "app=web", "--min-available", "2")
+    eventually_sync(
+        lambda: "(default/raw-db-0, 16Mi) moved to" in made.run(*drain, "--move-volumes", "--dry-run").out, 90
+    )
+    assert not [each for each in made.items("pv") if REQUEST in each["metadata"]["annotations"]]
+    with subprocess.Popen([STEER, *drain, "--move-volumes"], env=made.environment, stderr=subprocess.PIPE) as command:
+        assert command.stderr is not None and any(b"eviction delayed" in line for line in command.stderr)
+        command.kill()
+    assert made.json("pod", "db-0")["metadata"]["uid"] == before["metadata"]["uid"]
+    made.steer("exec", "db-0", "--", "sh", "-c", "echo last >/data/words")
+    made.steer("delete", "pdb", "db")
+    assert made.steer(*drain, "--move-volumes").count("moved to") == 2
+    eventually_sync(lambda: has_rows(made), 90)
+    assert made.json("pod", "db-0")["spec"]["nodeName"] != node
+    assert made.steer("exec", "db-0", "--", "cat", "/data/words") == "last\n"
+
+
+def test_a_database_keeps_its_volumes_through_power_cuts_growth_and_a_move() -> None:
     with world(nodes=2) as made:
         made.up("--nodes", "2")
         eventually_sync(lambda: made.items("storageclasses"), 30)
@@ -88,6 +114,7 @@ def test_a_database_keeps_its_volumes_through_power_cuts_and_growth() -> None:
         made.steer("lab", "snapshot", made.name, "before", "--restore")
         made.steer("lab", "start", made.name)
         eventually_sync(lambda: has_rows(made), 90)
+        move_database(made)
         assert attached(made)
     # They are released when the last process of a machine has ended.
     eventually_sync(lambda: not attached(made))

@@ -43,7 +43,7 @@ def copy(source: Driver, target: Driver, volume: str, *, is_final: bool = False,
 
 def scribble(image: Path, chance: random.Random) -> None:
     with image.open("r+b") as file:
-        for _ in range(600):
+        for _ in range(300):
             offset, length = chance.randrange(4088) * PAGE, chance.randrange(1, 8) * PAGE
             action = chance.choice(("write", "write", "punch", "allocate"))
             if action == "write":

@@ -98,9 +98,9 @@ async def test_the_volumes_of_a_pod_move_with_what_it_wrote_last(local_api: Api,
     assert (await bound_volume(api, "data")).spec.claim_ref.uid == data.spec.claim_ref.uid
     assert not leftovers(drivers) and not source.call("Controller", "ListVolumes").entries
 
-    # The old copy is kept, under the UID of the volume.
+    # The old copy is kept, under the UID of the volume and its node.
     wanted = claim("old", storage_class="local", size="20Mi")
-    wanted.metadata.annotations[UNDO_OF] = data.metadata.uid
+    wanted.metadata.annotations[UNDO_OF] = f"{data.metadata.uid}/n1"
     await api.persistentvolumeclaims.create(wanted)
     assert image_of(source, await bound_volume(api, "old")).read_bytes() == originals[0]
 

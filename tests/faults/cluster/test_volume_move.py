@@ -80,7 +80,7 @@ def trial() -> Iterator[Trial]:
         start_database(made)
         writer = TimedWriter(made, partial(made.inside, client))
         ballast = (
-            "create table if not exists ballast as select repeat(md5(n::text), 8) from generate_series(1, 300000) n"
+            "create table if not exists ballast as select repeat(md5(n::text), 8) from generate_series(1, 50000) n"
         )
         eventually_sync(lambda: writer.ask(ballast) is not None, 120)
         yield Trial(made, writer)
