@@ -79,9 +79,8 @@ class TargetFinder:
                 response_deserializer=ExplainResponse.FromString,
             )
             try:
-                said: ExplainResponse = await self._api.unary(
-                    method, ExplainRequest(hypothetical=pod), timeout_s=SCHEDULER_S
-                )
+                said = await self._api.unary(method, ExplainRequest(hypothetical=pod), timeout_s=SCHEDULER_S)
+                assert isinstance(said, ExplainResponse)
                 return {each.node: [refusal.text for refusal in each.refusals] for each in said.nodes}
             except errors.ApiError as error:
                 problem = error.message

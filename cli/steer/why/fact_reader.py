@@ -24,7 +24,7 @@ from steer.why.kube_api_state import is_kube_api_enabled
 from steer.why.registry import WORKLOADS
 
 if TYPE_CHECKING:
-    from grpc.aio import Channel
+    from steersman._base.transport import Channel
     from steersman.core.v1 import PersistentVolumeClaim, Pod, PodSpec, Service, VolumeSource
     from steersman.messages.types import Object
     from steersman.networking.v1 import Ingress
