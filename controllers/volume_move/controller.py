@@ -161,7 +161,7 @@ class VolumeMoveController:
 
     async def _copy(self, volumes: MovingVolumes, step: Copy) -> Step:
         """Copy until the pods may stop, or through the final pass. Return the next step."""
-        if volumes.phase != SYNCED:
+        if not volumes.phase or any(moves.status_of(each) is None for each in volumes.members):
             # Before the first call of a driver: the status delays the deletion of a volume until the move has ended.
             await volumes.set_status(COPYING, "starting")
         sizes: list[int] = []

@@ -182,8 +182,11 @@ class SchedulerState:
             if any(event in framework.requeue_on.get(name, NO_EVENTS) for name in refused_by):
                 # The plugin's verdict about one node may depend on what happened on another.
                 return True
+            # Storage events retry only pods that were refused for their volumes, so a pod must learn that it is one.
+            hears_storage = any(STORAGE_CHANGED in framework.requeue_on.get(name, NO_EVENTS) for name in refused_by)
+            checked = template if hears_storage else template.without_volumes
             try:
-                return row is not None and framework.passes_filters(template, row, cluster_wide=True)
+                return row is not None and framework.passes_filters(checked, row, cluster_wide=True)
             except Exception:
                 # A failing plugin must not break event handling. The retry reports its error.
                 return True

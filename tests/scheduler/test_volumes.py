@@ -268,3 +268,15 @@ def test_an_existing_volume_needs_no_storage_left(scheduler: Scheduler) -> None:
     there(scheduler, claim("data", storage="make"), volume("disk", storage="make", on=["n1"]))
     scheduler.events.driver_changed(None, tracked_driver("make.example.com"), 0)
     assert placed(scheduler, pod(volumes=using("data"))).node == "n1"
+
+
+def test_a_pod_follows_its_volume_to_a_node_that_became_schedulable_before(scheduler: Scheduler) -> None:
+    before, after = (volume("disk", on=[name], of="data") for name in ("n1", "n2"))
+    there(scheduler, before, claim("data", volume="disk"))
+    for name in ("n1", "n2"):
+        scheduler.events.node_changed(node(name), node(name, unschedulable=True), 0)
+    assert "unschedulable" in refused(scheduler, pod(volumes=using("data")))
+    scheduler.events.node_changed(node("n2", unschedulable=True), node("n2"), 20)
+    assert not isinstance(scheduler.schedule_one(20), Assignment)
+    scheduler.events.volume_changed(before, after, 40)
+    assert isinstance(scheduler.schedule_one(40), Assignment)
