@@ -1,4 +1,4 @@
-"""Backups of the data of volumes with restic (docs/backups.md).
+"""Backups of objects and the data of their volumes with restic (docs/backups.md).
 
 definitions.yaml   the kinds
 model.py           their fields, and the tasks and results of movers, as types
@@ -6,8 +6,9 @@ plan.py            the decisions: groups of claims, selection, order, retention.
 backups.py         the controller of Backups
 restores.py        the controller of Restores
 schedules.py       the controller of BackupSchedules
+sources.py         offers the data of a claim to a mover
 custom_objects.py  reads and writes the objects of the kinds
 workspace.py       the temporary objects of one Backup or Restore
 mover_pod.py       the pod of a mover
-mover.py           the program in that pod, which runs restic
+mover/             the program in that pod, which runs restic
 """

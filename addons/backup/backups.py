@@ -1,8 +1,9 @@
 """The controller of Backups.
 
-Groups of claims are saved one after the other, which bounds the space for snapshots and copies:
+The objects are saved first, which also checks the repository, and the index last. Between them, groups of claims are
+saved one after the other, which bounds the space for snapshots and copies:
 
-    command in the pods -> VolumeSnapshots -> the same snapshots in kube-system -> claims from them -> mover
+    command in the pods -> VolumeSnapshots -> claims in kube-system with the same data -> mover
 
 Each reconcile makes one step and writes the status. The objects of a step are deleted only after that.
 """
@@ -18,11 +19,9 @@ from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.controller import Result
 from steersman.controller.informer import Key
-from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Pod
+from steersman.core.v1 import PersistentVolumeClaim, Pod
 from steersman.rules.conditions import is_terminating
 from steersman.rules.volumes.persistent_volumes import claims_in
-from steersman.snapshot.v1.volume_snapshot_content_pb2 import VolumeSnapshotContent
-from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot
 
 from addons.backup import plan
 from addons.backup.custom_objects import Backup, CustomClients, Repository
@@ -34,15 +33,16 @@ from addons.backup.model import (
     EXPIRED,
     FAILED,
     FINISHED,
-    NAMESPACE,
     PENDING,
     RUNNING,
+    SNAPSHOT,
     Claim,
     StepFailed,
     Task,
 )
 from addons.backup.mover_pod import MoverSettings
-from addons.backup.workspace import POLL_S, Waiting, Workspace, new_claim, refusals_as_failures
+from addons.backup.sources import Sources, is_own, snapshot_of
+from addons.backup.workspace import POLL_S, Waiting, Workspace, refusals_as_failures
 
 QUEUED_S, RETRY_S = 2.0, 600.0
 OUTPUT_BYTES_MAX = 300
@@ -54,6 +54,7 @@ class BackupController:
 
     def __init__(self, api: Api, clients: CustomClients, settings: MoverSettings, clock: Clock) -> None:
         self._api, self._clients, self._settings, self._clock = api, clients, settings, clock
+        self._sources = Sources(api)
 
     async def reconcile(self, key: Key) -> Result | None:
         """Make the next step of a backup."""
@@ -103,41 +104,55 @@ class BackupController:
         if status["phase"] == EXPIRED:
             status["phase"] = DELETING
         else:
-            claims: list[PersistentVolumeClaim] = []
-            pods: list[Pod] = []
-            for namespace in backup.spec.get("namespaces") or [""]:
-                claims += await self._api.persistentvolumeclaims.list(namespace=namespace)
-                pods += await self._api.pods.list(namespace=namespace)
-            status["phase"], status["claims"] = RUNNING, plan.claims_to_back_up(claims, pods)
-            status["claims"] += await self._missing_namespaces(backup)
+            status["phase"], status["claims"] = RUNNING, await self._claims(backup)
         work.start_step()
 
-    async def _missing_namespaces(self, backup: Backup) -> list[Claim]:
-        """Return a failure for each namespace that does not exist, so that a misspelled one is noticed."""
-        existing = {each.metadata.name for each in await self._api.namespaces.list()}
-        message = "the namespace does not exist; check spec.namespaces"
-        return [
+    async def _claims(self, backup: Backup) -> list[Claim]:
+        """Return the claims, and a failure for each namespace that does not exist, so that a typo is noticed."""
+        wanted = set(backup.spec.get("namespaces", ()))
+        existing = {
+            each.metadata.name for each in await self._api.namespaces.list() if not plan.is_excluded(each.metadata)
+        }
+        message = "the namespace does not exist or is excluded; check spec.namespaces"
+        # An empty backup must not count for retention, or it would displace the backups of a deleted namespace.
+        if wanted and not wanted & existing:
+            raise StepFailed(f"{min(wanted)}: {message}")
+        claims: list[PersistentVolumeClaim] = []
+        pods: list[Pod] = []
+        for namespace in wanted or [""]:
+            claims += await self._api.persistentvolumeclaims.list(namespace=namespace)
+            pods += await self._api.pods.list(namespace=namespace)
+        missing: list[Claim] = [
             {"namespace": namespace, "name": "*", "group": 0, "phase": FAILED, "message": message}
-            for namespace in sorted(set(backup.spec.get("namespaces", ())) - existing)
+            for namespace in sorted(wanted - existing)
         ]
+        return plan.claims_to_back_up((each for each in claims if each.metadata.namespace in existing), pods) + missing
 
     async def _advance(self, backup: Backup, work: Workspace) -> None:
         repository = await self._clients.repository(backup.spec["repository"])
-        claims = backup.status.get("claims", [])
-        if group := plan.next_group(claims, PENDING, COPYING):
+        status, claims = backup.status, backup.status.get("claims", [])
+        if "objects" not in status:
+            task: Task = {**_task(backup), "action": "save-objects", "namespaces": backup.spec.get("namespaces", [])}
+            result = await work.move("objects", repository, task)
             if not repository.status.get("id"):
-                repository.status["id"] = (await work.move("init", repository, {"action": "init"}))["repositoryId"]
+                repository.status["id"] = result["repositoryId"]
                 await self._clients.repositories.write_status(repository)
-            else:
-                await self._advance_group(backup, work, repository, group)
-            work.start_step()
+            status["objects"] = result["objects"]
+        elif group := plan.next_group(claims, PENDING, COPYING):
+            await self._advance_group(backup, work, repository, group)
+        else:
+            await work.delete_pods(except_step="index")
+            await work.delete_volumes()
+            task = {
+                **_task(backup),
+                "action": "write-index",
+                "claims": claims,
+                "objects": status["objects"]["snapshot"],
+            }
+            await work.move("index", repository, task)
+            work.finish(*plan.outcome(claims, status["objects"]))
             return
-        await work.delete_pods(except_step="index")
-        await work.delete_volumes()
-        phase, message = plan.outcome(claims)
-        if phase != FAILED:
-            await work.move("index", repository, {**_task(backup), "action": "write-index", "claims": claims})
-        work.finish(phase, message)
+        work.start_step()
 
     async def _advance_group(self, backup: Backup, work: Workspace, repository: Repository, group: list[Claim]) -> None:
         step = f"group-{group[0]['group']}"
@@ -147,14 +162,14 @@ class BackupController:
                 if group[0]["phase"] == PENDING:
                     await self._take_snapshots(backup, work, group, step)
                     return
-                volumes = [await self._copy_of(work, claim, step) for claim in group]
+                volumes = [await self._sources.claim_for(work, claim, step) for claim in group]
                 names = [each.metadata.name for each in volumes]
                 result = await work.move(step, repository, {**_task(backup), "claims": group}, names)
                 for volume in volumes:
-                    if volume.metadata.uid not in volume.spec.volume_name:
+                    if not is_own(volume):
                         raise StepFailed(f"the copy was bound to the existing volume {volume.spec.volume_name}; retry")
             for claim, saved in zip(group, result["claims"], strict=True):
-                claim["phase"], claim["snapshot"] = COMPLETED, saved["snapshot"]
+                claim["phase"], claim["snapshot"], claim["bytes"] = COMPLETED, saved["snapshot"], saved["bytes"]
         except StepFailed as error:
             for claim in group:
                 claim["phase"], claim["message"] = FAILED, str(error)
@@ -167,30 +182,23 @@ class BackupController:
             with suppress(errors.NotFound):
                 await self._api.volumesnapshots.get(work.volume_name(claim), namespace=namespace)
                 raise work.waiting_for("the deletion of the snapshots of an interrupted attempt")
-        unsupported = [claim for claim in group if not await self._has_driver(claim)]
-        for claim in unsupported:
-            claim["phase"] = FAILED
-            claim["message"] = "the claim is gone, or its volume has no CSI driver for snapshots; copy it yourself"
-        if unsupported:
+        classes = await self._sources.choose_methods(group)
+        if any(claim["phase"] == FAILED for claim in group):
             return
         names = {claim["name"] for claim in group}
         for pod in await self._api.pods.list(namespace=namespace):
             if pod.status.phase == "Running" and not is_terminating(pod) and names & set(claims_in(pod)):
                 await self._run_command(pod, backup.spec["timeoutSeconds"])
-        created = (work.ensure(_snapshot_of(each), work.volume_name(each), step, namespace) for each in group)
+        created = (
+            work.ensure(snapshot_of(each, classes[each["name"]]), work.volume_name(each), step, namespace)
+            for each in group
+            if each["method"] == SNAPSHOT
+        )
         for result in await asyncio.gather(*created, return_exceptions=True):
             if isinstance(result, BaseException):
                 raise result
         for claim in group:
             claim["phase"] = COPYING
-
-    async def _has_driver(self, claim: Claim) -> bool:
-        try:
-            found = await self._api.persistentvolumeclaims.get(claim["name"], namespace=claim["namespace"])
-            volume = await self._api.persistentvolumes.get(found.spec.volume_name)
-        except errors.NotFound:
-            return False
-        return volume.spec.persistent_volume_source.HasField("csi")
 
     async def _run_command(self, pod: Pod, timeout_s: int) -> None:
         command = plan.command_of(pod)
@@ -207,7 +215,6 @@ class BackupController:
             ):
                 async for chunk in process:
                     output = (output + chunk.data)[-OUTPUT_BYTES_MAX:]
-
         except TimeoutError:
             raise StepFailed(f"{subject} did not end within {timeout_s} s; raise spec.timeoutSeconds") from None
         except errors.ApiError as error:
@@ -215,63 +222,13 @@ class BackupController:
         if (code := process.exit_code) != 0:
             raise StepFailed(f"{subject} ended with code {code}: {output.decode(errors='replace').strip()!r}")
 
-    async def _copy_of(self, work: Workspace, claim: Claim, step: str) -> PersistentVolumeClaim:
-        """Return a claim in kube-system with the data of a claim's snapshot."""
-        name = work.volume_name(claim)
-        try:
-            snapshot = await self._api.volumesnapshots.get(name, namespace=claim["namespace"])
-            if not snapshot.status.ready_to_use:
-                problem = snapshot.status.error.message
-                raise work.waiting_for(f"the snapshot of {claim['name']}{f': {problem}' if problem else ''}")
-            content = await self._api.volumesnapshotcontents.get(snapshot.status.bound_volume_snapshot_content_name)
-        except errors.NotFound as error:
-            raise StepFailed(f"the snapshot of {claim['name']} was deleted during the backup; retry") from error
-        if content.spec.deletion_policy != "Delete":
-            await self._api.volumesnapshotcontents.modify(content.metadata.name, _delete_with_snapshot)
-        await work.ensure(_second_content(content, name), name, step, namespace="")
-        second = VolumeSnapshot()
-        second.spec.source.volume_snapshot_content_name = name
-        await work.ensure(second, name, step)
-        wanted = new_claim(claim)
-        source = wanted.spec.data_source
-        source.api_group, source.kind, source.name = "snapshot.storage.k8s.io", "VolumeSnapshot", name
-        found = await work.ensure(wanted, name, step)
-        # Drivers name a new volume after the uid of its claim. Other volumes are not ours to delete.
-        if found.metadata.uid in found.spec.volume_name:
-            await self._api.persistentvolumes.modify(found.spec.volume_name, _delete_with_claim)
-        return found
-
     async def _forget(self, backup: Backup, work: Workspace) -> None:
         repository = await self._clients.repository(backup.spec["repository"])
-        await work.move("forget", repository, {**_task(backup), "action": "forget"})
+        # Without an ID, no backup has reached the repository.
+        if "objects" in backup.status or repository.status.get("id"):
+            await work.move("forget", repository, {**_task(backup), "action": "forget"})
         await self._clients.backups.resource.delete(backup.metadata.name, uid=backup.metadata.uid)
 
 
 def _task(backup: Backup) -> Task:
     return {"action": "backup", "backup": backup.metadata.name, "uid": backup.metadata.uid}
-
-
-def _snapshot_of(claim: Claim) -> VolumeSnapshot:
-    snapshot = VolumeSnapshot()
-    snapshot.spec.source.persistent_volume_claim_name = claim["name"]
-    return snapshot
-
-
-def _second_content(content: VolumeSnapshotContent, name: str) -> VolumeSnapshotContent:
-    """Return a content that offers the same snapshot of the driver in kube-system, and never deletes it."""
-    second = VolumeSnapshotContent(spec=content.spec)
-    second.metadata.annotations.update(content.metadata.annotations)
-    second.spec.deletion_policy = "Retain"
-    second.spec.source.Clear()
-    second.spec.source.snapshot_handle = content.status.snapshot_handle
-    second.spec.volume_snapshot_ref.Clear()
-    second.spec.volume_snapshot_ref.namespace, second.spec.volume_snapshot_ref.name = NAMESPACE, name
-    return second
-
-
-def _delete_with_snapshot(content: VolumeSnapshotContent) -> None:
-    content.spec.deletion_policy = "Delete"
-
-
-def _delete_with_claim(volume: PersistentVolume) -> None:
-    volume.spec.persistent_volume_reclaim_policy = "Delete"

@@ -67,11 +67,12 @@ items:
       additionalPrinterColumns: &columns
       - {name: Status, type: string, jsonPath: .status.phase}
       - {name: Claims, type: string, jsonPath: .status.progress}
+      - {name: Size, type: string, jsonPath: .status.size}
       - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       - {name: Message, type: string, jsonPath: .status.message}
       schema:
         openAPIV3Schema:
-          description: One backup of the data of claims. Deleting the object leaves the data in the repository.
+          description: One backup of objects and the data of their claims. Deleting the object leaves the data in the repository.
           type: object
           required: [spec]
           properties:
@@ -83,7 +84,7 @@ items:
               properties:
                 repository: &repository {description: Name of the BackupRepository., type: string, minLength: 1}
                 namespaces: &namespaces
-                  description: The namespaces whose claims are saved; by default all.
+                  description: The namespaces that are saved; by default all.
                   type: array
                   items: {type: string, minLength: 1}
                 timeoutSeconds: &timeout
@@ -97,6 +98,25 @@ items:
                 phase: {type: string}
                 message: {type: string}
                 progress: {description: Claims that are done and all claims., type: string}
+                size: {description: Size of the files of the claims that are done., type: string}
+                step: {description: The current step of a restore., type: string}
+                objects:
+                  type: object
+                  properties:
+                    snapshot: {description: ID of the snapshot of restic., type: string}
+                    saved: {type: integer}
+                    restored: {type: integer}
+                    skipped: {type: integer}
+                    failed: {type: integer}
+                    notRestored:
+                      description: The first 100 objects that failed, and the first 100 that were skipped.
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          object: {type: string}
+                          phase: {type: string}
+                          message: {type: string}
                 stepStartTime: {type: string}
                 completionTime: {type: string}
                 conditions:
@@ -121,6 +141,10 @@ items:
                       accessModes: {type: array, items: {type: string}}
                       labels: {type: object, additionalProperties: {type: string}}
                       snapshot: {description: ID of the snapshot of restic., type: string}
+                      volumeMode: {type: string}
+                      node: {description: "In a backup, the node of its pod; in a restore, the preferred node.", type: string}
+                      method: {description: "Snapshot, or Live if the files were read while pods could change them.", type: string}
+                      bytes: {description: Size of its files., type: integer}
                       target: {description: Name of the restored claim., type: string}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
@@ -137,21 +161,23 @@ items:
       additionalPrinterColumns: *columns
       schema:
         openAPIV3Schema:
-          description: Creates claims with the data of a backup. It never changes an existing claim.
+          description: Creates the objects of a backup, and claims with its data. It never changes an existing object.
           type: object
           required: [spec]
           properties:
             spec:
               type: object
-              required: [repository, backup, namespace]
+              required: [repository, backup]
               x-kubernetes-validations:
               - {rule: self == oldSelf, message: the spec cannot change; create another Restore}
+              - rule: has(self.__namespace__) || !(has(self.claims) || has(self.targetNamespace))
+                message: claims and targetNamespace need a namespace
               properties:
                 repository: *repository
                 backup: {description: Name of the backup in the repository. Its object need not exist., type: string, minLength: 1}
-                namespace: {description: The namespace that the claims had., type: string, minLength: 1}
+                namespace: {description: The namespace to restore; by default all, with the cluster-scoped objects., type: string, minLength: 1}
                 claims:
-                  description: The claims to restore; by default all of the namespace.
+                  description: Restore only these claims, and no other objects.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [name]
@@ -161,7 +187,7 @@ items:
                     properties:
                       name: {type: string, minLength: 1}
                       target: {description: Name of the new claim; by default the same., type: string, minLength: 1}
-                targetNamespace: {description: Namespace of the new claims; by default the same., type: string, minLength: 1}
+                targetNamespace: {description: New name of the namespace; by default the same., type: string, maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"}
                 storageClassName: {description: Class of the new claims; by default the same., type: string, minLength: 1}
                 nodeSelector: {description: Labels of the nodes for the new volumes., type: object, additionalProperties: {type: string}}
                 timeoutSeconds: *timeout

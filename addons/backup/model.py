@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Literal, Required, TypedDict
 
 GROUP = "backup.steersman.io"
@@ -9,7 +11,14 @@ GROUP = "backup.steersman.io"
 NAMESPACE = "kube-system"
 OWNER_LABEL, STEP_LABEL, SCHEDULE_LABEL = f"{GROUP}/owner", f"{GROUP}/step", f"{GROUP}/schedule"
 COMMAND_ANNOTATION, CONTAINER_ANNOTATION = f"{GROUP}/command", f"{GROUP}/container"
-RESTORE_ANNOTATION = f"{GROUP}/restore-uid"
+EXCLUDE_LABEL = f"{GROUP}/exclude"
+# Of restored objects: the Restore that created a claim, and the snapshot of restic that had the object.
+RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION = f"{GROUP}/restore-uid", f"{GROUP}/snapshot"
+RESTORE_MANAGER = "restore"
+# The service account of the movers that read or create objects.
+OBJECTS_ACCOUNT = "backup-objects"
+# A mover gets its task in variables with this prefix, and prints lines with the other two.
+TASK_VARIABLE, PROGRESS_PREFIX, RESULT_PREFIX = "BACKUP_TASK", "progress: ", "result: "
 
 # Phases of Backups and Restores.
 PENDING, RUNNING, COMPLETED, PARTIALLY_FAILED, FAILED = "Pending", "Running", "Completed", "PartiallyFailed", "Failed"
@@ -17,6 +26,8 @@ EXPIRED, DELETING = "Expired", "Deleting"
 FINISHED = (COMPLETED, PARTIALLY_FAILED, FAILED)
 # Further phases of their claims.
 COPYING, STAGED, SKIPPED = "Copying", "Staged", "Skipped"
+# Sources of the data of a claim.
+SNAPSHOT, LIVE = "Snapshot", "Live"
 
 
 class StepFailed(Exception):
@@ -65,8 +76,31 @@ class Claim(TypedDict, total=False):
     storageClassName: str
     accessModes: list[str]
     labels: dict[str, str]
+    volumeMode: str
+    node: str
+    method: str
     snapshot: str
+    bytes: int
     target: str
+
+
+class NotRestored(TypedDict):
+    """An object that a restore skipped, or could not create."""
+
+    object: str
+    phase: str
+    message: str
+
+
+class Objects(TypedDict, total=False):
+    """The API objects of a Backup or a Restore."""
+
+    snapshot: str
+    saved: int
+    restored: int
+    skipped: int
+    failed: int
+    notRestored: list[NotRestored]
 
 
 class Condition(TypedDict):
@@ -82,9 +116,12 @@ class RunStatus(TypedDict, total=False):
     phase: str
     message: str
     progress: str
+    size: str
+    step: str
     stepStartTime: str
     completionTime: str
     conditions: list[Condition]
+    objects: Objects
     claims: list[Claim]
 
 
@@ -108,7 +145,7 @@ class RestoreSpec(TypedDict, total=False):
 
     repository: Required[str]
     backup: Required[str]
-    namespace: Required[str]
+    namespace: str
     claims: list[ClaimSelection]
     targetNamespace: str
     storageClassName: str
@@ -133,20 +170,62 @@ class ScheduleStatus(TypedDict, total=False):
     message: str
 
 
-class Task(TypedDict, total=False):
-    """The input of a mover. `uid` is that of the Backup; `repositoryId` is empty before the first backup."""
+class Index(TypedDict, total=False):
+    """The description of a backup in the repository. `objects` is a snapshot of restic."""
 
-    action: Required[Literal["init", "backup", "write-index", "read-index", "restore", "forget"]]
+    version: Required[int]
+    claims: Required[list[Claim]]
+    objects: str
+
+
+class Task(TypedDict, total=False):
+    """The input of a mover.
+
+    `uid` is that of the Backup, and `repositoryId` is empty before the first backup. `objects` is a snapshot of restic,
+    and `kind` limits the objects that are restored.
+    """
+
+    action: Required[
+        Literal["save-objects", "backup", "write-index", "read-index", "restore", "restore-objects", "forget"]
+    ]
     repository: RepositorySpec
     repositoryId: str
     backup: str
     uid: str
+    namespaces: list[str]
+    restore: RestoreSpec
     claims: list[Claim]
+    objects: str
+    kind: str
 
 
 class MoverResult(TypedDict, total=False):
-    """The output of a mover."""
+    """The output of a mover. `namespaces` and `storageClasses` are those that a backup can restore."""
 
     error: str
     repositoryId: str
     claims: list[Claim]
+    objects: Objects
+    namespaces: list[str]
+    storageClasses: list[str]
+
+
+@dataclass(frozen=True)
+class MoverPaths:
+    """Mount paths: of the Secret, of a repository in a directory, and of the claims."""
+
+    secret: Path = Path("/secret")
+    repository: Path = Path("/repository")
+    volumes: Path = Path("/volumes")
+
+    def of(self, claim: Claim) -> Path:
+        """Return the directory or the device of a claim."""
+        return self.volumes / claim["namespace"] / claim["name"]
+
+
+def format_size(size_bytes: float) -> str:
+    """Return a size with three digits or so: "512B", "1.5Gi"."""
+    if size_bytes < 1024:
+        return f"{size_bytes:.0f}B"
+    power = min((int(size_bytes).bit_length() - 1) // 10, 4)
+    return f"{size_bytes / 1024**power:.1f}{'KMGT'[power - 1]}i"

@@ -10,10 +10,11 @@ from pathlib import Path
 from steersman.core.v1 import Pod
 from steersman.messages import codec
 
-from addons.backup.model import Task
-from addons.backup.mover import TASK_VARIABLE, MoverPaths
+from addons.backup.model import OBJECTS_ACCOUNT, TASK_VARIABLE, MoverPaths, Task
 
 CERTIFICATES = Path("/etc/ssl/certs")
+# Linux limits each environment variable to 128 KiB.
+VARIABLE_CHARACTERS_MAX = 100_000
 
 
 @dataclass(frozen=True)
@@ -37,22 +38,29 @@ def mover_pod(settings: MoverSettings, task: Task, volumes: Sequence[str], node_
     ]
     if "directory" in repository:
         source = {"hostPath": {"path": repository["directory"], "type": "Directory"}}
-        mounts.append((paths.repository, action in ("read-index", "restore"), source))
+        mounts.append((paths.repository, action in ("read-index", "restore", "restore-objects"), source))
+    devices = set()
     for claim, name in zip(task.get("claims", ()), volumes, strict=False):
-        path = paths.volumes / claim["namespace"] / claim["name"]
-        mounts.append((path, action == "backup", {"persistentVolumeClaim": {"claimName": name}}))
+        mounts.append((paths.of(claim), action == "backup", {"persistentVolumeClaim": {"claimName": name}}))
+        if claim.get("volumeMode") == "Block":
+            devices.add(paths.of(claim))
     container = {
         "name": "mover",
         "image": settings.image,
         "imagePullPolicy": "Never",
         "command": [settings.python, "-m", "addons.backup.mover"],
-        # The node agent would expand $(NAME).
-        "env": [{"name": TASK_VARIABLE, "value": json.dumps(task).replace("$", "\\u0024")}],
+        "env": _variables(task),
         "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}},
         "securityContext": {"allowPrivilegeEscalation": False},
         "volumeMounts": [
             {"name": f"volume-{number}", "mountPath": str(path), "readOnly": is_read_only}
             for number, (path, is_read_only, _) in enumerate(mounts)
+            if path not in devices
+        ],
+        "volumeDevices": [
+            {"name": f"volume-{number}", "devicePath": str(path)}
+            for number, (path, _, _) in enumerate(mounts)
+            if path in devices
         ],
     }
     spec = {
@@ -66,4 +74,19 @@ def mover_pod(settings: MoverSettings, task: Task, volumes: Sequence[str], node_
         "containers": [container],
         "volumes": [{"name": f"volume-{number}", **source} for number, (_, _, source) in enumerate(mounts)],
     }
+    if action in ("save-objects", "restore-objects"):
+        spec |= {"serviceAccountName": OBJECTS_ACCOUNT, "automountServiceAccountToken": True}
+    elif action == "restore" and (node := task["claims"][0].get("node")):
+        preference = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}
+        terms = [{"weight": 100, "preference": preference}]
+        spec["affinity"] = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
     return codec.decode(Pod, {"spec": spec})
+
+
+def _variables(task: Task) -> list[dict[str, str]]:
+    # The node agent would expand $(NAME).
+    text = json.dumps(task).replace("$", "\\u0024")
+    return [
+        {"name": f"{TASK_VARIABLE}_{start:08}", "value": text[start : start + VARIABLE_CHARACTERS_MAX]}
+        for start in range(0, len(text), VARIABLE_CHARACTERS_MAX)
+    ]

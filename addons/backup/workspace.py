@@ -6,11 +6,12 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
+from itertools import dropwhile
 from typing import TypeVar
 
 from steersman import errors
 from steersman.client import Api
-from steersman.core.v1 import PersistentVolumeClaim, Pod
+from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Pod
 from steersman.messages import codec
 from steersman.meta.v1 import ObjectMeta
 from steersman.resource import ResourceClient
@@ -24,6 +25,8 @@ from addons.backup.model import (
     GROUP,
     NAMESPACE,
     OWNER_LABEL,
+    PROGRESS_PREFIX,
+    RESULT_PREFIX,
     SKIPPED,
     STAGED,
     STEP_LABEL,
@@ -31,11 +34,14 @@ from addons.backup.model import (
     MoverResult,
     StepFailed,
     Task,
+    format_size,
 )
 from addons.backup.mover_pod import MoverSettings, mover_pod
 
-T = TypeVar("T", Pod, PersistentVolumeClaim, VolumeSnapshot, VolumeSnapshotContent)
+T = TypeVar("T", Pod, PersistentVolume, PersistentVolumeClaim, VolumeSnapshot, VolumeSnapshotContent)
 POLL_S = 0.5
+# The runtime splits the line of a result at 16 KiB.
+RESULT_LINES_MAX = 200
 
 
 class Waiting(Exception):
@@ -56,9 +62,14 @@ def new_claim(claim: Claim) -> PersistentVolumeClaim:
     spec = {
         "accessModes": claim["accessModes"],
         "storageClassName": claim.get("storageClassName", ""),
+        "volumeMode": claim.get("volumeMode", "Filesystem"),
         "resources": {"requests": {"storage": claim["size"]}},
     }
     return codec.decode(PersistentVolumeClaim, {"spec": spec})
+
+
+def _precedes_result(line: str) -> bool:
+    return not line.startswith(RESULT_PREFIX)
 
 
 class Workspace:
@@ -84,6 +95,8 @@ class Workspace:
         status["stepStartTime"], status["message"] = format_time(self._now), ""
         if claims := [each for each in status.get("claims", ()) if each["phase"] != SKIPPED]:
             status["progress"] = f"{sum(each['phase'] in (STAGED, COMPLETED) for each in claims)}/{len(claims)}"
+            done = (each.get("bytes", 0) for each in claims if each["phase"] in (STAGED, COMPLETED))
+            status["size"] = format_size(sum(done))
 
     def finish(self, phase: str, message: str = "") -> None:
         """Set a final phase."""
@@ -91,6 +104,7 @@ class Workspace:
         status = self._run.status
         status["phase"], status["message"], status["completionTime"] = phase, message, format_time(self._now)
         status["conditions"] = [{"type": "Complete" if phase == COMPLETED else "Failed", "status": "True"}]
+        status.pop("step", None)
 
     def step_age_s(self) -> float:
         """Return the time since the current step began."""
@@ -136,11 +150,11 @@ class Workspace:
         pod = await self.ensure(mover_pod(self._settings, task, volumes, node_selector or {}), self.name(step), step)
         name = pod.metadata.name
         if pod.status.phase == "Running" and not is_terminating(pod):
-            raise Waiting(f"running {task['action']} on node {pod.spec.node_name}")
+            raise Waiting(await self._progress(pod) or f"running {task['action']} on node {pod.spec.node_name}")
         if is_terminating(pod) or pod.status.phase not in ("Succeeded", "Failed"):
             raise self.waiting_for(f"the pod {NAMESPACE}/{name}{await self._last_warning(pod)}")
         try:
-            lines = [line async for line in self._api.pods.logs(pod)]
+            lines = [line async for line in self._api.pods.logs(pod, tail_lines=RESULT_LINES_MAX)]
         except errors.ApiError as error:
             if pod.status.phase == "Succeeded":
                 raise self.waiting_for(f"the log of the pod {NAMESPACE}/{name}: {error.message}") from error
@@ -150,12 +164,20 @@ class Workspace:
             causes = [pod.status.message, *(f"exit code {end.exit_code} {end.message}" for end in ends), *lines[-1:]]
             raise StepFailed(f"the mover failed on node {pod.spec.node_name}: {' '.join(' '.join(causes).split())}")
         try:
-            result: MoverResult = json.loads("".join(lines))
+            result: MoverResult = json.loads("".join(dropwhile(_precedes_result, lines)).removeprefix(RESULT_PREFIX))
         except ValueError as error:
-            raise StepFailed(f"the mover printed an invalid result: {lines[0]!r:.200}") from error
+            raise StepFailed(f"the mover printed an invalid result: {lines[-1]!r:.200}") from error
         if "error" in result:
             raise StepFailed(f"{result['error']} (node {pod.spec.node_name})")
         return result
+
+    async def _progress(self, pod: Pod) -> str:
+        """Return the latest progress of a running mover; empty without one."""
+        with suppress(errors.ApiError):
+            for line in [each async for each in self._api.pods.logs(pod, tail_lines=2)][::-1]:
+                if line.startswith(PROGRESS_PREFIX):
+                    return line.removeprefix(PROGRESS_PREFIX).strip()
+        return ""
 
     async def _last_warning(self, pod: Pod) -> str:
         """Return why a pod does not start, since the pod is deleted when its step times out."""
@@ -170,10 +192,11 @@ class Workspace:
         return await self._delete(self._api.pods, except_step, NAMESPACE)
 
     async def delete_volumes(self, except_step: str = "") -> bool:
-        """Delete the temporary claims and snapshots; return whether none was left."""
+        """Delete the temporary claims, volumes and snapshots; return whether none was left."""
         return all(
             [
                 await self._delete(self._api.persistentvolumeclaims, except_step, NAMESPACE),
+                await self._delete(self._api.persistentvolumes, except_step, ""),
                 await self._delete(self._api.volumesnapshots, except_step, ""),
                 await self._delete(self._api.volumesnapshotcontents, except_step, ""),
             ]

@@ -30,7 +30,9 @@ class KindFollower(Protocol):
 class CustomInformers:
     """Follows the CustomResourceDefinitions, and runs an informer for each kind."""
 
-    def __init__(self, manager: Manager, followers: Sequence[KindFollower]) -> None:
+    def __init__(self, manager: Manager, followers: Sequence[KindFollower], group: str = "") -> None:
+        """Follow the kinds of one API group, or of all."""
+        self._group = group
         self._api = manager.api
         self._clock = manager.clock
         self._followers = followers
@@ -48,7 +50,7 @@ class CustomInformers:
                 for follower in self._followers:
                     follower.remove_kind(kind)
         for service, kind in after.items():
-            if service not in self._running:
+            if service not in self._running and self._group in ("", kind.group):
                 informer: Informer[ApiObject] = Informer(self._api.resource(kind), clock=self._clock)
                 for follower in self._followers:
                     follower.add_kind(kind, informer)

@@ -21,11 +21,12 @@ _CLUSTER_RULES = (
     ("get list watch", GROUP, "backuprepositories backups restores backupschedules"),
     ("update", GROUP, "backuprepositories/status backups/status restores/status backupschedules/status"),
     ("create delete", GROUP, "backups"),
-    ("list", "", "namespaces pods"),
+    ("list", "", "namespaces nodes pods"),
     ("create", "", "pods/exec"),
     ("get list create", "", "persistentvolumeclaims"),
-    ("get update", "", "persistentvolumes"),
+    ("get list create update delete", "", "persistentvolumes"),
     ("list", "storage.k8s.io", "storageclasses"),
+    ("list", "snapshot.storage.k8s.io", "volumesnapshotclasses"),
     ("get list create delete", "snapshot.storage.k8s.io", "volumesnapshots"),
     ("get list create update delete", "snapshot.storage.k8s.io", "volumesnapshotcontents"),
 )
@@ -49,7 +50,22 @@ def objects() -> list[dict[str, Any]]:
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata},
         *_role("ClusterRole", {"name": ROLE}, _CLUSTER_RULES),
         *_role("Role", {"name": ROLE, "namespace": NAMESPACE}, _NAMESPACE_RULES),
+        *_objects_account(),
         {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec},
+    ]
+
+
+def _objects_account() -> list[dict[str, Any]]:
+    """Return the account of the movers that save and restore objects. Creating any role needs every permission."""
+    name = f"{NAME}-objects"
+    binding = {
+        "metadata": {"name": f"{ROLE}-objects"},
+        "roleRef": {"apiGroup": _RBAC, "kind": "ClusterRole", "name": "cluster-admin"},
+        "subjects": [{"kind": "ServiceAccount", "name": name, "namespace": NAMESPACE}],
+    }
+    return [
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": NAMESPACE}},
+        {"apiVersion": f"{_RBAC}/v1", "kind": "ClusterRoleBinding", **binding},
     ]
 
 

@@ -2,105 +2,45 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterator
+import shutil
+import subprocess
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.e2e.cluster import World, world
+from tests.support.backups import (
+    LISTING,
+    WAIT_S,
+    apply,
+    claims,
+    finished,
+    run,
+    shell,
+    start,
+    start_database,
+    start_pod,
+    wait_for_cleanup,
+)
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
 
-WAIT_S = 180
-FILL = "cd /a; head -c 3000000 /dev/urandom >big; ln -s big link; mkdir 'a b'; chown 70:71 . big; chmod 750 ."
-LISTING = "cd /a; stat -c '%N %u %g %a' . *; sha256sum big; cat /b/flushed"
-
-
-def apply(made: World, kind: str, name: str, **spec: Any) -> None:
-    manifest = {"apiVersion": "backup.steersman.io/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
-    made.steer("apply", "-f", "-", stdin=json.dumps(manifest))
-
-
-def finished(made: World, kind: str, name: str) -> Any:
-    """Wait for the end of a Backup or Restore; return its status."""
-    eventually_sync(lambda: "completionTime" in made.json(kind, name).get("status", {}), WAIT_S, 0.3)
-    return made.json(kind, name)["status"]
-
-
-def run(made: World, kind: str, name: str, **spec: Any) -> tuple[str, str]:
-    """Run a Backup or Restore; return its phase and message."""
-    apply(made, kind, name, **{"repository": "main", **spec})
-    status = finished(made, kind.lower(), name)
-    return status["phase"], status.get("message", "")
-
-
-def start(made: World, directory: Path, nodes: int = 1) -> None:
-    made.up("--nodes", str(nodes), "--addons", "backup")
-    made.steer("create", "secret", "generic", "restic", "-n", "kube-system", "--from-literal=password=sesame")
-    apply(made, "BackupRepository", "main", directory=str(directory), secretName="restic")
-    eventually_sync(lambda: made.items("storageclasses"), WAIT_S, 0.3)
-
-
-def start_pod(made: World, name: str, a: str, b: str, command: str = "") -> None:
-    """Start a pod with two claims at /a and /b, and a command for backups."""
-    container = {
-        "name": "main",
-        "image": "steersman.local/busybox:1",
-        "command": ["sleep", "1d"],
-        "volumeMounts": [{"name": "a", "mountPath": "/a"}, {"name": "b", "mountPath": "/b"}],
-    }
-    volumes = [{"name": key, "persistentVolumeClaim": {"claimName": claim}} for key, claim in (("a", a), ("b", b))]
-    annotations = {"backup.steersman.io/command": json.dumps(["sh", "-c", command])} if command else {}
-    pod = {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "annotations": annotations},
-        "spec": {"terminationGracePeriodSeconds": 0, "containers": [container], "volumes": volumes},
-    }
-    made.steer("apply", "-f", "-", stdin=json.dumps(pod))
-    made.steer("wait", f"pod/{name}", "--for", "condition=Ready", f"--timeout={WAIT_S}s")
-
-
-def start_database(made: World) -> None:
-    for name in ("data", "log"):
-        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "32Mi"}}}
-        claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
-        made.steer("apply", "-f", "-", stdin=json.dumps(claim))
-    start_pod(made, "db", "data", "log", "test ! -e /b/refuse && echo by the command >/b/flushed")
-    shell(made, "db", FILL)
-
-
-def shell(made: World, pod: str, script: str) -> str:
-    return made.steer("exec", pod, "--", "sh", "-ec", script)
-
-
-def claims(made: World) -> list[str]:
-    return [each["metadata"]["name"] for each in made.items("pvc", "-A")]
-
-
-def wait_for_cleanup(made: World) -> None:
-    """Wait until only the volumes of the claims in `default` are left."""
-    temporary = ("pods,pvc,volumesnapshots,volumesnapshotcontents", "-A", "-l", "backup.steersman.io/owner")
-    eventually_sync(lambda: not made.items(*temporary), WAIT_S, 0.3)
-    eventually_sync(lambda: len(made.items("pv")) == len(made.items("pvc")), WAIT_S, 0.3)
-
 
 @pytest.mark.timeout(600)
-def test_the_data_of_a_destroyed_lab_comes_back_in_a_new_one(tmp_path: Path) -> None:
+def test_the_pod_and_the_data_of_a_destroyed_lab_come_back_in_a_new_one(tmp_path: Path) -> None:
     with world(nodes=1) as made:
         start(made, tmp_path)
         start_database(made)
-        assert run(made, "Backup", "monday") == ("Completed", "")
+        made.steer("create", "backup", "monday")
         saved = shell(made, "db", LISTING)
         assert "by the command" in saved
     with world(nodes=1) as made:
         start(made, tmp_path)
-        renamed = [{"name": "data"}, {"name": "log", "target": "journal"}]
-        assert run(made, "Restore", "back", backup="monday", namespace="default", claims=renamed) == ("Completed", "")
-        start_pod(made, "db", "data", "journal")
+        made.steer("create", "restore", "--from", "monday")
+        made.steer("wait", "pod/db", "--for", "condition=Ready", f"--timeout={WAIT_S}s")
         assert shell(made, "db", LISTING) == saved
 
 
@@ -118,7 +58,7 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     made = database
     shell(made, "db", "touch /b/refuse")
     phase, message = run(made, "Backup", "refused")
-    assert (phase, "the command in pod db ended with code 1" in message) == ("Failed", True)
+    assert (phase, "the command in pod db ended with code 1" in message) == ("PartiallyFailed", True)
     shell(made, "db", "rm /b/refuse")
     # The results of movers exceed the 16 KiB at which the runtime splits the lines of a log.
     labels = {f"label-{number}": "x" * 60 for number in range(300)}
@@ -139,8 +79,14 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     assert "exactly one of" in made.run("patch", "backuprepository", "main", "--type", "merge", "-p", two_places).err
     saved = shell(made, "db", LISTING)
     source = {"backup": "monday", "namespace": "default"}
-    assert "default/data exists and is never overwritten" in run(made, "Restore", "over", **source)[1]
-    assert "there is no namespace nowhere" in run(made, "Restore", "astray", **source, targetNamespace="nowhere")[1]
+    restore = ("create", "restore", "--from", "monday", "-n", "default")
+    over = made.run(*restore)
+    assert (over.code, "default/data: the claim exists and is never" in over.err) == (1, True), over
+    assert "default/data exists and is never overwritten" in made.run(*restore, "--claim", "data").err
+    assert "there is no namespace nowhere" in made.run(*restore, "--claim", "data", "--to-namespace", "nowhere").err
+    # Without the data of its claims, the pod stays away.
+    assert made.run("create", "restore", "--from", "refused", "-n", "default", "--to-namespace", "hollow").code == 1
+    assert not made.items("pods,pvc", "-n", "hollow")
 
     copies = [{"name": "data", "target": "data-2"}, {"name": "log", "target": "log-2"}]
     apply(made, "Restore", "copy", repository="main", **source, claims=copies)
@@ -154,8 +100,8 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
 
     pack = max((each for each in (tmp_path / "data").rglob("*") if each.is_file()), key=lambda it: it.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
-    copies = [{"name": "log", "target": "log-3"}, {"name": "data", "target": "data-3"}]
-    phase, message = run(made, "Restore", "damaged", **source, claims=copies)
+    phase, message = run(made, "Restore", "damaged", **source, targetNamespace="damaged")
+    assert "damaged" not in made.steer("get", "namespaces")
     assert (phase, "restic restore failed" in message) == ("Failed", True)
     wait_for_cleanup(made)
     assert claims(made) == ["data", "data-2", "log", "log-2"]
@@ -181,3 +127,105 @@ def test_a_schedule_replaces_its_old_backup_and_no_other(database: World) -> Non
     assert f"has no backup {first}; its newest are often-" in message
     assert "manual" in message
     assert "lastSuccessfulTime" in made.json("backupschedule", "often")["status"]
+
+
+OTHER_VOLUMES = """
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: files}
+spec: {capacity: {storage: 32Mi}, accessModes: [ReadWriteOnce], hostPath: {path: DIRECTORY}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: files}
+spec: {storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 32Mi}}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: disk}
+spec: {volumeMode: Block, accessModes: [ReadWriteOnce], resources: {requests: {storage: 32Mi}}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: app}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers:
+  - name: main
+    image: steersman.local/busybox:1
+    command: [sleep, 1d]
+    volumeMounts: [{name: files, mountPath: /files}]
+    volumeDevices: [{name: disk, devicePath: /disk}]
+  volumes:
+  - {name: files, persistentVolumeClaim: {claimName: files}}
+  - {name: disk, persistentVolumeClaim: {claimName: disk}}
+"""
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_a_block_volume_and_the_live_files_of_a_volume_without_snapshots_come_back(tmp_path: Path) -> None:
+    repository, files = tmp_path / "repository", tmp_path / "files"
+    repository.mkdir()
+    files.mkdir()
+    with world(nodes=2) as made:
+        start(made, repository, nodes=2)
+        made.steer("apply", "-f", "-", stdin=OTHER_VOLUMES.replace("DIRECTORY", str(files)))
+        made.steer("wait", "pod/app", "--for", "condition=Ready", f"--timeout={WAIT_S}s")
+        shell(made, "app", "echo kept >/files/note; dd if=/dev/urandom of=/disk bs=1M count=5 conv=fsync")
+        listing = ("sha256sum", "/disk", "/files/note")
+        saved = made.steer("exec", "app", "--", *listing)
+        done = made.run("create", "backup", "monday")
+        assert (done.code, "live: claim default/files" in done.err) == (0, True), done
+        restore = ("create", "restore", "--from", "monday", "-n", "default", "--to-namespace", "copy")
+        assert "choose one with --storage-class" in made.run(*restore).err
+        made.steer(*restore, "--storage-class", "local")
+        made.steer("wait", "pod/app", "-n", "copy", "--for", "condition=Ready", f"--timeout={WAIT_S}s")
+        assert made.steer("exec", "app", "-n", "copy", "--", *listing) == saved
+        wait_for_cleanup(made)
+        assert (files / "note").read_text() == "kept\n"
+
+
+def serve_sftp(made: World, directory: Path) -> tuple[dict[str, Any], list[str]]:
+    """Start OpenSSH on the control plane; return the place of a repository, and the entries of its Secret."""
+    address, client, server = made.lab.control.address, directory / "client", directory / "server"
+    for key in (client, server):
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    options = [f"ListenAddress={address}:2222", f"AuthorizedKeysFile={client}.pub", "StrictModes=no", "PidFile=none"]
+    Path("/run/sshd").mkdir(exist_ok=True)
+    command = ["/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", str(server), "-oSubsystem=sftp internal-sftp"]
+    made.start_inside(made.lab.control, *command, *(f"-o{each}" for each in options))
+    known = f"[{address}]:2222 {Path(f'{server}.pub').read_text()}"
+    place = {"sftp": {"host": address, "port": 2222, "user": "root", "path": str(directory / "repository")}}
+    return place, [f"--from-file=ssh-privatekey={client}", f"--from-literal=known_hosts={known}"]
+
+
+def serve_s3(made: World, directory: Path) -> tuple[dict[str, Any], list[str]]:
+    """Start MinIO on the control plane."""
+    address = f"{made.lab.control.address}:2222"
+    settings = ["MINIO_ROOT_USER=backup", "MINIO_ROOT_PASSWORD=top-secret", "MINIO_UPDATE=off", "MINIO_BROWSER=off"]
+    server = ["minio", "server", "--quiet", "--address", address, str(directory / "buckets")]
+    made.start_inside(made.lab.control, "env", f"HOME={directory}", *settings, *server)
+    keys = ["--from-literal=access-key-id=backup", "--from-literal=secret-access-key=top-secret"]
+    return {"s3": {"url": f"http://{address}/backups/lab"}}, keys
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("serve", [serve_sftp, serve_s3])
+def test_movers_reach_a_repository_on_a_server(
+    serve: Callable[[World, Path], tuple[dict[str, Any], list[str]]], tmp_path: Path
+) -> None:
+    if serve is serve_s3 and not shutil.which("minio"):
+        pytest.skip("needs minio, such as conda-forge's minio-server")
+    with world(nodes=1) as made:
+        made.up("--nodes", "1", "--addons", "backup")
+        place, entries = serve(made, tmp_path)
+        made.steer("create", "secret", "generic", "restic", "-n", "kube-system", "--from-literal=password=a", *entries)
+        apply(made, "BackupRepository", "main", secretName="restic", **place)
+        start_database(made)
+        eventually_sync(lambda: ":2222" in made.inside(made.lab.control, "ss", "-ltn").out, WAIT_S)
+        made.steer("create", "backup", "monday")
+        made.steer("create", "restore", "--from", "monday", "-n", "default", "--claim", "data=a,log=b")
+        start_pod(made, "copy", "a", "b")
+        assert shell(made, "copy", LISTING) == shell(made, "db", LISTING)

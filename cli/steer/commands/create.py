@@ -10,6 +10,7 @@ from steersman.client import Api
 
 from steer import session
 from steer.apply.exports import portable_object
+from steer.commands import create_backup
 from steer.errors import USAGE, CommandError
 from steer.flags.key_value_files import entries, read
 from steer.flags.kubectl_flags import save_config_option, saves_config, validate_option
@@ -162,6 +163,8 @@ Examples:
   steer create job backup-now --from cronjob/backup
 """
 command.add_command(job)
+command.add_command(create_backup.backup)
+command.add_command(create_backup.restore)
 
 
 def _job_of(ctx: click.Context, name: str, source: str) -> Data:

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from steersman import kinds
+from steersman.messages import codec
 from steersman.rules import selectors
 from steersman.rules.conditions import is_ready
 from steersman.rules.services.endpoints import takes_requests
@@ -15,6 +16,7 @@ from steersman.rules.services.endpoints import takes_requests
 from steer.columns import cells, registry
 
 if TYPE_CHECKING:
+    from google.protobuf.message import Message
     from steersman.batch.v1 import CronJob, Job
     from steersman.core.v1 import Node, PersistentVolumeClaim, Pod
     from steersman.discovery.v1 import EndpointSlice
@@ -58,7 +60,7 @@ def health_of(obj: Any) -> Health:
     if obj.metadata.HasField("deletion_timestamp"):
         held = f", waiting for finalizers {', '.join(obj.metadata.finalizers)}" if obj.metadata.finalizers else ""
         return Health(PROGRESSING, f"terminating{held}")
-    assess = _ASSESSORS.get(kind.kind)
+    assess = _backup if kind.group == "backup.steersman.io" else _ASSESSORS.get(kind.kind)
     return assess(obj) if assess is not None else Health(NEUTRAL)
 
 
@@ -125,6 +127,17 @@ def _claim(claim: PersistentVolumeClaim) -> Health:
 def _node(node: Node) -> Health:
     ready = is_ready(node)
     return Health(GOOD if ready else BAD, "Ready" if ready else "NotReady")
+
+
+def _backup(obj: Message) -> Health:
+    """Assess an object of the addon backup. The message of a schedule is a failure since its last success."""
+    status = codec.encode(obj).get("status", {})
+    phase, message = status.get("phase", ""), status.get("message", "")
+    if phase == "Completed" or ("lastSuccessfulTime" in status and not message):
+        return Health(GOOD, phase)
+    if phase in ("Failed", "PartiallyFailed") or (message and not phase):
+        return Health(BAD, message)
+    return Health(PROGRESSING, message or phase) if phase else Health(NEUTRAL)
 
 
 _ASSESSORS: dict[str, Callable[[Any], Health]] = {

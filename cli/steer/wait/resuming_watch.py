@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING, Any
 
 from steersman import errors
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 PATIENCE_S = 60.0
 
 
-async def watch_resuming(client: ResourceClient[Any], **selection: Any) -> AsyncIterator[WatchEvent[Any]]:
+async def watch_resuming(client: ResourceClient[Any], **selection: Any) -> AsyncGenerator[WatchEvent[Any], None]:
     """Yield watch events. After the first bookmark, a broken connection is resumed without losing events.
 
     If the apiserver has compacted the revision, the watch starts over with the current objects.

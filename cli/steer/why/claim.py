@@ -59,7 +59,8 @@ def _lost(facts: Facts[PersistentVolumeClaim], users: Sequence[str]) -> Finding:
         ("the cluster was restored from a backup without volume data, or the node has a new disk",),
         (
             f"if the old disk of {node} exists, put it back; the claim is then bound again",
-            "with a backup of the addon backup: delete the claim, and create a Restore (docs/backups.md)",
+            "with a backup of the addon backup: delete the claim, and run steer create restore --from BACKUP "
+            f"-n {claim.metadata.namespace} --claim {claim.metadata.name}",
             f"for an empty volume: steer delete {objects} -n {claim.metadata.namespace}; then create it again",
         ),
     )

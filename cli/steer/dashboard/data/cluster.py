@@ -29,7 +29,12 @@ SECTIONS = {
         "httproutes.gateway.networking.k8s.io",
         "networkpolicies.networking.k8s.io",
     ),
-    "Storage": ("persistentvolumeclaims", "persistentvolumes", "storageclasses.storage.k8s.io"),
+    "Storage": (
+        "persistentvolumeclaims",
+        "persistentvolumes",
+        "storageclasses.storage.k8s.io",
+        *(f"{each}.backup.steersman.io" for each in ("backups", "backupschedules", "restores")),
+    ),
     "Configuration": ("configmaps", "secrets"),
     "Cluster": ("nodes", "namespaces", "events"),
 }

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from steersman import errors, kinds
 from steersman.client import Api
 from steersman.controller.informer import Informer, Key, key_of
+from steersman.custom_resources import discovery
 from steersman.kinds import Kind
 
 if TYPE_CHECKING:
@@ -163,6 +164,15 @@ class LiveKinds:
                 if isinstance(each, BaseException):
                     raise each
             yield {resource: each for resource, each in zip(wanted, found, strict=True) if isinstance(each, Changes)}
+
+    async def has_custom_kind(self, resource: str) -> bool:
+        """Return whether the cluster has a custom kind that the user may know of. It can then be followed."""
+        try:
+            definition = await self._api.customresourcedefinitions.get(resource)
+        except (errors.NotFound, errors.Forbidden):
+            return False
+        discovery.update(None, definition)
+        return bool(discovery.preferred_kinds(definition))
 
     def _stop(self, key: tuple[str, str]) -> None:
         followed = self._followed.pop(key, None)

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
 WORKLOADS = ("deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "cronjobs.batch")
 FOLLOWED = ("nodes", "pods", *WORKLOADS, "services", "persistentvolumeclaims", "events")
+SCHEDULES = "backupschedules.backup.steersman.io"
 OF_SERVICES = ("services", SLICES, "pods")
 # An object on its way is no problem at first.
 PATIENCE_S = 60
@@ -119,7 +120,7 @@ async def overview(live: LiveKinds, request: OverviewRequest) -> AsyncIterator[O
     of_nodes = live.follow_readable({"nodes": "", "pods": ""})
     async with (
         of_nodes as on_nodes,
-        live.follow_readable(dict.fromkeys(FOLLOWED, request.namespace)) as followed,
+        live.follow_readable(dict.fromkeys((*FOLLOWED, *await _backup_schedules(live)), request.namespace)) as followed,
         live.follow_readable(dict.fromkeys(OF_SERVICES, request.namespace)) as of_services,
         follow_causes(live, request.namespace) as causes,
     ):
@@ -149,6 +150,11 @@ async def overview(live: LiveKinds, request: OverviewRequest) -> AsyncIterator[O
             )
             # An object that takes too long becomes a problem without a change.
             await any_change(watched, PATIENCE_S / 4)
+
+
+async def _backup_schedules(live: LiveKinds) -> list[str]:
+    """Return the kind of backup schedules if the cluster has it. A backup that fails at night is a problem."""
+    return [SCHEDULES] if await live.has_custom_kind(SCHEDULES) else []
 
 
 def _problems(counted: dict[str, _Counted], causes: Causes, namespace: str, now: datetime) -> list[Problem]:

@@ -1,0 +1,8 @@
+"""The program in a mover pod. It performs one task with restic, and prints its progress and its result.
+
+tasks.py      the tasks, and the layout of a backup in the repository
+restic.py     the program restic
+volumes.py    saves and restores the data of a claim
+objects.py    reads the objects of a cluster, and creates them again
+selection.py  which objects are saved, and which are restored. Pure.
+"""

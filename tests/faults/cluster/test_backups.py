@@ -1,0 +1,245 @@
+"""Backups after the loss of a cluster, with killed programs, and with full disks."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
+from pathlib import Path
+
+import pytest
+from steersman import quantity
+
+from tests.e2e.cluster import World, processes_of_pod, world
+from tests.faults.cluster import test_database
+from tests.host.computers import computers
+from tests.support.backups import (
+    LISTING,
+    WAIT_S,
+    apply,
+    claims,
+    finished,
+    run,
+    shell,
+    start,
+    start_database,
+    wait_for_cleanup,
+)
+from tests.support.eventually import eventually_sync
+from tests.support.installations import tokens
+from tests.support.postgres import Writer
+
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
+
+WIKI = """
+apiVersion: v1
+kind: Namespace
+metadata: {name: wiki}
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: pages}
+provisioner: local.steersman
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: motto, namespace: wiki}
+stringData: {text: ahoy}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: pages, namespace: wiki}
+spec: {storageClassName: pages, accessModes: [ReadWriteOnce], resources: {requests: {storage: 32Mi}}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: wiki, namespace: wiki}
+spec: {selector: {app: wiki}, ports: [{port: 80}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: wiki, namespace: wiki}
+spec:
+  selector: {matchLabels: {app: wiki}}
+  template:
+    metadata: {labels: {app: wiki}}
+    spec:
+      terminationGracePeriodSeconds: 0
+      containers:
+      - name: main
+        image: steersman.local/busybox:1
+        command: [httpd, -f, -h, /www]
+        volumeMounts: [{name: pages, mountPath: /www}, {name: motto, mountPath: /www/motto}]
+      volumes: [{name: pages, persistentVolumeClaim: {claimName: pages}}, {name: motto, secret: {secretName: motto}}]
+"""
+
+
+def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machines(tmp_path: Path) -> None:
+    directory = tmp_path / "repository"
+    directory.mkdir()
+    with world(nodes=3) as made:
+        start(made, directory, nodes=3)
+        test_database.start_database(made)
+        made.steer("apply", "-f", "-", stdin=WIKI)
+        made.steer("rollout", "status", "deploy/wiki", "-n", "wiki", f"--timeout={WAIT_S}s")
+        made.steer("exec", "deploy/wiki", "-n", "wiki", "--", "sh", "-c", "echo written >/www/index.html; sync")
+        writer = Writer(made, partial(made.inside, made.lab.nodes[0]))
+        eventually_sync(lambda: writer.ask("create table if not exists rows (number int)") is not None, WAIT_S)
+        with writer.busy():
+            eventually_sync(lambda: len(writer.committed) > 200, WAIT_S)
+            committed = set(writer.committed)
+            made.steer("create", "backup", "monday")
+        repository = {key: made.json("backuprepository", "main")[key] for key in ("apiVersion", "kind", "spec")}
+    (tmp_path / "repository.json").write_text(json.dumps({**repository, "metadata": {"name": "main"}}))
+    with computers(tmp_path, "heir-a", "heir-b") as (a, b):
+        b.steer("join", a.address, tokens(a.steer("init"))[-1])
+        a.steer("addons", "enable", "backup")
+        a.steer("apply", "-f", str(tmp_path / "repository.json"))
+        secret = ("secret", "generic", "restic", "-n", "kube-system")
+        a.steer("create", *secret, "--from-literal=password=barley")
+        refused = a.run(a.steer_path, "create", "restore", "--from", "monday")
+        assert (refused.code, "wrong password" in refused.err) == (1, True), refused
+        assert "wiki" not in a.steer("get", "namespaces")
+        a.steer("patch", "secret", "restic", "-n", "kube-system", "-p", '{"stringData": {"password": "sesame"}}')
+        done = a.run(a.steer_path, "create", "restore", "--from", "monday", timeout_s=600)
+        print(done.err)
+        assert done.code == 0
+        a.steer("rollout", "status", "statefulset/db", "--timeout", "170s")
+        address = partial(a.steer, "get", "service", "-o", "jsonpath={.spec.clusterIP}")
+        psql = ("psql", f"host={address('db').strip()} user=app dbname=postgres connect_timeout=2", "-XAtc")
+        rows = eventually_sync(lambda: a.run(*psql, "select number from rows").out.split(), WAIT_S)
+        assert committed <= set(map(int, rows))
+        print(f"{len(committed)} rows were committed before the backup, {len(rows)} are restored")
+        url = f"http://{address('wiki', '-n', 'wiki').strip()}/"
+        eventually_sync(lambda: b.run("curl", "-sm2", url, f"{url}motto/text").out == "written\nahoy", WAIT_S)
+
+
+def kill_at(made: World, kind: str, name: str, step: str, victim: str) -> bool:
+    """Kill the mover or the controller while the mover of a step runs; return whether that moment was caught."""
+    owner = made.json(kind, name)["metadata"]["uid"]
+
+    def pids(selector: str) -> list[int]:
+        pods = made.items("pods", "-n", "kube-system", "-l", selector)
+        return [pid for pod in pods for pid in processes_of_pod(pod["metadata"]["uid"])]
+
+    def outcome() -> str:
+        if movers := pids(f"backup.steersman.io/owner={owner},backup.steersman.io/step={step}"):
+            if victim == "controller":
+                # A deleted pod is replaced without the back-off of a container that crashes again and again.
+                made.steer("delete", "pod", "-n", "kube-system", "-l", "app=backup", "--grace-period=0", "--force")
+            for pid in movers if victim == "mover" else ():
+                with suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            return "killed"
+        return "missed" if "completionTime" in made.json(kind, name).get("status", {}) else ""
+
+    return eventually_sync(outcome, WAIT_S, 0.1) == "killed"
+
+
+def restore_into(namespace: str) -> dict[str, str]:
+    return {"repository": "main", "backup": "good", "namespace": "default", "targetNamespace": namespace}
+
+
+def check_copy(made: World, namespace: str, listing: str) -> None:
+    made.steer("wait", "pod/db", "-n", namespace, "--for", "condition=Ready", f"--timeout={WAIT_S}s")
+    assert made.steer("exec", "db", "-n", namespace, "--", "sh", "-ec", LISTING) == listing
+    made.steer("delete", "namespace", namespace)
+
+
+def test_a_killed_controller_goes_on_and_a_run_with_a_killed_mover_can_be_repeated(tmp_path: Path) -> None:
+    backup_steps, restore_steps = ("objects", "group-1", "index"), ("index", "group-1", "namespaces", "objects")
+    with world(nodes=1) as made:
+        start(made, tmp_path)
+        start_database(made)
+        for step in backup_steps:
+            apply(made, "Backup", step, repository="main")
+            assert kill_at(made, "backup", step, step, "mover")
+            assert "the mover failed" in finished(made, "backup", step)["message"]
+        apply(made, "Backup", "good", repository="main")
+        assert all(kill_at(made, "backup", "good", step, "controller") for step in backup_steps[:1])
+        print(
+            "controller killed:",
+            [step for step in backup_steps[1:] if kill_at(made, "backup", "good", step, "controller")],
+        )
+        assert finished(made, "backup", "good")["phase"] == "Completed"
+        listing = shell(made, "db", LISTING)
+
+        apply(made, "Restore", "resumed", **restore_into("resumed"))
+        print(
+            "controller killed:",
+            [step for step in restore_steps if kill_at(made, "restore", "resumed", step, "controller")],
+        )
+        assert finished(made, "restore", "resumed")["phase"] == "Completed"
+        check_copy(made, "resumed", listing)
+        for step in restore_steps:
+            apply(made, "Restore", step, **restore_into(step))
+            assert kill_at(made, "restore", step, step, "mover")
+            assert "the mover failed" in finished(made, "restore", step)["message"]
+            made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", step)
+            check_copy(made, step, listing)
+        wait_for_cleanup(made)
+        assert (claims(made), shell(made, "db", LISTING)) == (["data", "log"], listing)
+
+
+@contextmanager
+def small_disk(directory: Path) -> Iterator[None]:
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", directory], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", directory], check=True)
+
+
+def test_a_full_repository_and_a_full_node_fail_a_run_that_can_be_repeated(tmp_path: Path) -> None:
+    with small_disk(tmp_path), world(nodes=1) as made:
+        start(made, tmp_path)
+        start_database(made)
+        message = run(made, "Backup", "no-room")[1]
+        assert "no space left on device" in message, message
+        listing = shell(made, "db", LISTING)
+        subprocess.run(["mount", "-o", "remount,size=64m", tmp_path], check=True)
+        made.steer("create", "backup", "good")
+        wait_for_cleanup(made)
+
+        with full_pool(made):
+            assert run(made, "Backup", "no-copy", namespaces=["default"], timeoutSeconds=20)[0] == "PartiallyFailed"
+            assert run(made, "Restore", "no-volume", **restore_into("copy"), timeoutSeconds=20)[0] == "Failed"
+            print(made.steer("get", "backups,restores"))
+            assert shell(made, "db", LISTING) == listing
+        made.steer("create", "backup")
+        made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", "copy")
+        check_copy(made, "copy", listing)
+
+
+@contextmanager
+def full_pool(made: World) -> Iterator[None]:
+    """Reserve all free space for volumes on the only node."""
+
+    def free_bytes() -> int:
+        [found] = made.items("csistoragecapacities", "-A")
+        return quantity.whole(found["capacity"])
+
+    def reserve(number: int) -> bool:
+        size = free_bytes() - (8 << 20)
+        if size > 24 << 20:
+            spec = {
+                "accessModes": ["ReadWriteOnce"],
+                "volumeMode": "Block",
+                "resources": {"requests": {"storage": size}},
+            }
+            annotations = {"volume.kubernetes.io/selected-node": made.lab.nodes[0].name}
+            metadata = {"name": f"ballast-{number}", "namespace": "kube-public", "annotations": annotations}
+            claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}
+            made.steer("create", "-f", "-", stdin=json.dumps(claim))
+            eventually_sync(lambda: free_bytes() < size, WAIT_S)
+        return size > 24 << 20
+
+    # The published capacity may lag behind the deletion of temporary volumes.
+    assert not all(map(reserve, range(5)))
+    yield
+    made.steer("delete", "pvc", "--all", "-n", "kube-public")
