@@ -48,7 +48,7 @@ def mover_pod(settings: MoverSettings, task: Task, volumes: Sequence[str], node_
         "name": "mover",
         "image": settings.image,
         "imagePullPolicy": "Never",
-        "command": [settings.python, "-m", "addons.backup.mover"],
+        "command": [settings.python, "-m", "addons.backup.mover.program"],
         "env": _variables(task),
         "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}},
         "securityContext": {"allowPrivilegeEscalation": False},

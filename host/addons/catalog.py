@@ -126,7 +126,7 @@ ADDONS = {
     for addon in (
         Addon(
             backup.NAME,
-            "Backups of the data of volumes with restic, by schedule, and their restore",
+            "Backups of objects and volumes with restic, by schedule, and their restore",
             Path("/usr/bin/restic"),
             "apt install restic",
             objects=lambda _: backup.objects(),

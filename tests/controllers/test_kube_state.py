@@ -9,6 +9,7 @@ from steersman.apps.v1 import Deployment
 from steersman.core.v1 import Node, Pod
 from steersman.manifests.files import parse
 
+from controllers.kube_state.backups import of_backup_object
 from controllers.kube_state.objects import of_node, of_workload
 from controllers.kube_state.pods import of_pod
 from controllers.kube_state.samples import Sample, render
@@ -75,3 +76,15 @@ def test_every_workload_has_its_fields() -> None:
 
     for kind, samples in _KINDS.items():
         assert list(samples(kind()))
+
+
+def test_a_backup_has_its_phase_and_time_and_a_schedule_its_last_success() -> None:
+    status = {"phase": "Failed", "completionTime": "1970-01-01T00:01:00Z"}
+    found = parsed(of_backup_object("Backup", {"metadata": {"name": "monday"}, "status": status}))
+    assert sorted(found.values()) == [1, 60] and any("Failed" in name for name in found)
+    status = {"lastSuccessfulTime": "1970-01-01T00:02:00Z", "message": "nightly-1 failed"}
+    samples = of_backup_object("BackupSchedule", {"metadata": {"name": "nightly"}, "status": status})
+    assert {each.name.removeprefix("steersman_backup_schedule_"): each.value for each in samples} == {
+        "last_success_timestamp_seconds": 120,
+        "failing": 1,
+    }

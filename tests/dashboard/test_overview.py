@@ -4,8 +4,13 @@ import json
 
 from steersman import until
 from steersman.core.v1 import Pod
+from steersman.custom_resources import discovery
+from steersman.messages import codec
+from steersman.meta.v1.requests_pb2 import MERGE_PATCH
 
+from host.addons import backup
 from tests.support.dashboard.summaries import DEFINITIONS, create, summaries
+from tests.support.eventually import eventually
 
 PORTS = """
 apiVersion: v1
@@ -98,3 +103,16 @@ async def test_a_kind_with_several_versions_is_in_the_menu_once(site):
         "referencegrants.gateway.networking.k8s.io", until.condition("Established")
     )
     assert [each["kind"] for each in (await site.call("Cluster"))["kinds"]].count("ReferenceGrant") == 1
+
+
+async def test_a_backup_schedule_that_fails_is_a_problem(site):
+    api = site.plane.api
+    await api.customresourcedefinitions.create(codec.decode_object(backup.objects()[3]))
+    [kind] = await eventually(lambda: discovery.load(api), 60)
+    data = {"metadata": {"name": "nightly"}, "spec": {"schedule": "0 3 * * *", "repository": "main"}}
+    await api.resource(kind).create(codec.decode(kind.message, data))
+    await api.resource(kind).patch(
+        "nightly", {"status": {"message": "no space"}}, type=MERGE_PATCH, subresource="status"
+    )
+    problems, _ = await overview(site, lambda problems, _: "nightly" in problems)
+    assert problems["nightly"] == "no space"

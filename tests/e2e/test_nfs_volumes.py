@@ -84,3 +84,35 @@ def test_pods_share_a_directory_that_is_deleted_or_retained_with_its_claim(tmp_p
     assert "left: retained" in output and "mounts: 0" in output
     assert f"cannot mount {ADDRESS}:/missing" in output and "that the server exports this path" in output
     assert f"cannot reach NFS server {ADDRESS} at port 2050" in output
+
+
+REPOSITORY = """---
+apiVersion: backup.steersman.io/v1
+kind: BackupRepository
+metadata: {name: main}
+spec: {directory: /var/lib/backups, secretName: restic}
+"""
+
+
+@pytest.mark.timeout(1500)
+def test_a_shared_volume_is_backed_up_from_its_live_files_and_restored(tmp_path: Path) -> None:
+    (tmp_path / "manifest.yaml").write_text(CLAIM.format(name="nfs") + REPOSITORY)
+    output = DebianMachine(tmp_path / "machine").run(
+        f"""
+        set -e
+        {nfs_server.START}
+        {STEER} init --patient --nfs {ADDRESS}:/
+        {STEER} addons enable backup
+        mkdir /var/lib/backups
+        {STEER} create secret generic restic -n kube-system --from-literal=password=sesame
+        {STEER} apply -f {tmp_path}/manifest.yaml
+        {STEER} wait pvc/nfs --for 'jsonpath={{.status.phase}}=Bound' --timeout 180s
+        directory() {{ echo {EXPORTED}/$({STEER} get pvc $1 -o 'jsonpath={{.spec.volumeName}}'); }}
+        echo kept >$(directory nfs)/note
+        {STEER} create backup monday 2>&1
+        {STEER} create restore --from monday -n default --claim nfs=copy 2>&1
+        echo "source: $(cat $(directory nfs)/note), copy: $(cat $(directory copy)/note)"
+        """,
+        1400,
+    )
+    assert "live: claim default/nfs" in output and "source: kept, copy: kept" in output

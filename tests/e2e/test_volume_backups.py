@@ -188,7 +188,7 @@ def test_a_block_volume_and_the_live_files_of_a_volume_without_snapshots_come_ba
 
 def serve_sftp(made: World, directory: Path) -> tuple[dict[str, Any], list[str]]:
     """Start OpenSSH on the control plane; return the place of a repository, and the entries of its Secret."""
-    address, client, server = made.lab.control.address, directory / "client", directory / "server"
+    address, client, server = str(made.lab.control.address), directory / "client", directory / "server"
     for key in (client, server):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     options = [f"ListenAddress={address}:2222", f"AuthorizedKeysFile={client}.pub", "StrictModes=no", "PidFile=none"]

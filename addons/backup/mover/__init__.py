@@ -1,5 +1,6 @@
 """The program in a mover pod. It performs one task with restic, and prints its progress and its result.
 
+program.py    the entry point
 tasks.py      the tasks, and the layout of a backup in the repository
 restic.py     the program restic
 volumes.py    saves and restores the data of a claim

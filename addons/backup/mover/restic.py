@@ -49,7 +49,7 @@ class _Errors:
                 item = json.loads(line).get("item", "")
                 if not os.path.lexists(item):
                     continue
-                self.has_unreadable_file, line = True, f"cannot read {item};"
+                self.has_unreadable_file, line = True, f"cannot read {item!r};"
             # A stack trace follows some errors.
             if not line.startswith(("\t", "github.com/", "golang.org/", "runtime.", "main.")):
                 self.tail = " ".join((self.tail, *line.split()))[-MESSAGE_CHARACTERS_MAX:].strip()

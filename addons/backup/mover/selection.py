@@ -37,8 +37,8 @@ _CLUSTER_MANAGERS = frozenset(
     )
 )
 _TOKEN_TYPES = ("kubernetes.io/service-account-token", "bootstrap.kubernetes.io/token")
-# The keys with which the addons ingress and dashboard sign for this cluster.
-_CLUSTER_SECRETS = ("ingress-ca", "dashboard-tls")
+# The keys in kube-system that identify one cluster.
+_CLUSTER_SECRETS = ("control-plane-keys", "ingress-ca", "dashboard-tls")
 # Their controllers create them again.
 _REPLACEABLE = ("Pod", "ReplicaSet.apps", "Job.batch")
 # The fields that name an object of a cluster-scoped kind.
@@ -65,6 +65,9 @@ def is_saved(obj: Manifest) -> bool:
     if "deletionTimestamp" in metadata or labels.get(EXCLUDE_LABEL) == "true" or (is_system and OWNER_LABEL in labels):
         return False
     if any(each.get("manager") in _CLUSTER_MANAGERS for each in _authors(obj)):
+        return False
+    # The addon ingress publishes the addresses of the control planes. Its Secrets may have certificates worth keeping.
+    if is_system and kind != "Secret" and any(each.get("manager") == "ingress" for each in _authors(obj)):
         return False
     if kind in _REPLACEABLE and any(each.get("controller") for each in owners):
         return False

@@ -172,7 +172,9 @@ async def _follow(api: Api, obj: Any) -> Data:
                     return status
                 if text := status.get("message"):
                     line.show(text)
-                    if not sys.stderr.isatty() and not text.startswith(("waiting for the pod", step or "\n")):
+                    if not sys.stderr.isatty() and not text.startswith(
+                        ("waiting for the pod", "running ", step or "\n")
+                    ):
                         print_note(text)
                         step = text.partition(":")[0]
     finally:

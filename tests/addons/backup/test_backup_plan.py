@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from steersman.core.v1 import PersistentVolumeClaim, Pod
+from steersman.core.v1 import Node, PersistentVolume, PersistentVolumeClaim, Pod
 from steersman.messages import codec
 
 from addons.backup import plan
-from addons.backup.model import COMMAND_ANNOTATION, OWNER_LABEL, StepFailed
+from addons.backup.model import COMMAND_ANNOTATION, EXCLUDE_LABEL, OWNER_LABEL, StepFailed
 
 
 def claim(name: str, phase: str = "Bound", mode: str = "Filesystem", **metadata: Any) -> PersistentVolumeClaim:
@@ -50,7 +50,8 @@ def test_claims_that_pods_connect_form_one_group(pods: list[Pod], groups: list[i
         (claim("a", "Pending"), ["Skipped"]),
         (claim("a", ownerReferences=[{"kind": "Pod"}]), ["Skipped"]),
         (claim("a", "Lost"), ["Failed"]),
-        (claim("a", mode="Block"), ["Failed"]),
+        (claim("a", mode="Block"), ["Pending"]),
+        (claim("a", labels={EXCLUDE_LABEL: "true"}), ["Skipped"]),
         (claim("a", namespace="kube-system", labels={OWNER_LABEL: "1"}), []),
         (claim("a", labels={OWNER_LABEL: "1"}), ["Pending"]),
     ],
@@ -60,17 +61,39 @@ def test_data_that_cannot_be_saved_is_a_failure(given: PersistentVolumeClaim, ph
 
 
 @pytest.mark.parametrize(
-    ("phases", "result"),
+    ("phases", "objects", "result"),
     [
-        ("Completed Skipped", "Completed"),
-        ("Completed Failed", "PartiallyFailed"),
-        ("Failed Skipped", "Failed"),
-        ("Skipped", "Failed"),
-        ("", "Failed"),
+        ("Completed Skipped", {"saved": 1}, ("Completed", "")),
+        ("Failed Failed", {"saved": 1}, ("PartiallyFailed", "shop/a: why (and 1 more in the status)")),
+        ("", {"skipped": 2}, ("Completed", "existing objects skipped: 2")),
+        (
+            "Completed",
+            {"failed": 1, "notRestored": [{"object": "Pod a", "phase": "Failed", "message": "why"}]},
+            ("PartiallyFailed", "Pod a: why"),
+        ),
     ],
 )
-def test_a_backup_is_completed_only_with_data_and_without_failures(phases: str, result: str) -> None:
-    assert plan.outcome([entry("a", phase) for phase in phases.split()])[0] == result
+def test_a_run_is_completed_only_without_failures(phases: str, objects: Any, result: tuple[str, str]) -> None:
+    assert plan.outcome([entry("a", phase) for phase in phases.split()], objects) == result
+
+
+@pytest.mark.parametrize(
+    ("spec", "result"),
+    [
+        ({"csi": {"driver": "local.steersman"}}, "Snapshot"),
+        ({"csi": {"driver": "nfs.steersman"}}, "Live"),
+        ({"csi": {"driver": "other"}, "accessModes": ["ReadWriteMany"]}, "Live"),
+        ({"csi": {"driver": "other"}, "accessModes": ["ReadWriteOnce"]}, "has no VolumeSnapshotClass"),
+        ({"nfs": {"path": "/"}}, "Live"),
+        ({"hostPath": {"path": "/"}}, "its node is unknown"),
+    ],
+)
+def test_live_files_are_read_only_where_a_second_mount_is_safe(spec: Any, result: str) -> None:
+    try:
+        found = plan.method_for(entry("a"), codec.decode(PersistentVolume, {"spec": spec}), {"local.steersman"})
+    except StepFailed as error:
+        found = str(error)
+    assert result in found
 
 
 @pytest.mark.parametrize("text", ["sync", "[]", '"sync"', "[1]", "[" * 100_000], ids=range(5))
@@ -87,8 +110,8 @@ def test_one_backup_writes_to_a_repository_at_a_time(phase: str, other: str) -> 
 @pytest.mark.parametrize(
     ("spec", "message"),
     [
-        ({"namespace": "shoq"}, "no claims of the namespace shoq; it has shop"),
-        ({}, "the backup of shop/c failed"),
+        ({"namespace": "shoq"}, "nothing to restore in the namespace shoq; it has shop"),
+        ({"claims": [{"name": "c"}]}, "the backup of shop/c failed"),
         ({"claims": [{"name": "x"}]}, "no claim shop/x; it has a, b, c"),
         ({"claims": [{"name": "a", "target": "b"}, {"name": "b"}]}, "2 claims have the target b"),
     ],
@@ -97,6 +120,20 @@ def test_a_restore_that_would_be_incomplete_is_refused(spec: Any, message: str) 
     wanted: Any = {"namespace": "shop", **spec}
     with pytest.raises(StepFailed, match=message):
         plan.claims_to_restore(wanted, [entry("a"), entry("b"), entry("c", "Failed")])
+
+
+def test_a_claim_whose_backup_failed_does_not_stop_the_restore_of_the_others() -> None:
+    spec: Any = {}
+    found = plan.claims_to_restore(spec, [entry("a"), entry("b", "Failed"), entry("c", "Skipped")])
+    assert [(each["name"], each["phase"]) for each in found] == [("a", "Pending"), ("b", "Failed")]
+
+
+@pytest.mark.parametrize(("new", "chosen"), [("xyz", "xyz"), ("xy", "xyx"), ("bx", "xbb"), ("", "")])
+def test_the_volumes_of_different_nodes_stay_apart_where_they_can(new: str, chosen: str) -> None:
+    nodes = [Node(metadata={"name": name}) for name in new]
+    nodes.append(Node(metadata={"name": "a"}, spec={"taints": [{"key": "a", "effect": "NoSchedule"}]}))
+    found = plan.new_nodes("abc", nodes, {})
+    assert "".join(found[name] for name in sorted(found)) == chosen
 
 
 def test_a_restore_gives_claims_another_name_and_class() -> None:

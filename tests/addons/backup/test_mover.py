@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import re
 import shutil
 import socket
 import subprocess
@@ -11,8 +12,9 @@ from typing import Any
 
 import pytest
 
-from addons.backup.model import MoverResult
-from addons.backup.mover import MoverPaths, perform
+from addons.backup.model import MoverPaths, MoverResult
+from addons.backup.mover.restic import Restic
+from addons.backup.mover.tasks import perform
 from tests.support.eventually import eventually_sync
 from tests.support.free_port import free_port
 
@@ -32,7 +34,11 @@ def paths(tmp_path: Path) -> MoverPaths:
 def move(paths: MoverPaths, action: str, **fields: Any) -> MoverResult:
     repository = {"secretName": "restic", "directory": "/mnt/backups"}
     task: Any = {"action": action, "repository": repository, "backup": "monday", "uid": "1", **fields}
-    return perform(task, paths)
+    return perform({**task, "restore": {"backup": "monday"}} if action == "read-index" else task, paths)
+
+
+def init(paths: MoverPaths, repository: Any = None) -> None:
+    Restic(repository or {"secretName": "restic"}, paths).run("init")
 
 
 def files(directory: Path) -> dict[Path, bytes]:
@@ -41,32 +47,32 @@ def files(directory: Path) -> dict[Path, bytes]:
 
 def test_missing_restic_is_named(paths: MoverPaths, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(paths.secret))
-    assert "apt install restic" in move(paths, "init")["error"]
+    assert "apt install restic" in move(paths, "save-objects")["error"]
 
 
 @pytest.mark.slow
 def test_a_missing_password_and_a_directory_with_other_files_are_refused(paths: MoverPaths) -> None:
     (paths.repository / "photo").touch()
-    assert "/mnt/backups has files but is not a repository" in move(paths, "init")["error"]
+    assert "/mnt/backups has files but is not a repository" in move(paths, "save-objects")["error"]
     assert [each.name for each in paths.repository.iterdir()] == ["photo"]
     (paths.secret / "password").unlink()
-    assert "kube-system/restic is missing or lacks the key password" in move(paths, "init")["error"]
+    assert "kube-system/restic is missing or lacks the key password" in move(paths, "save-objects")["error"]
 
 
 @pytest.mark.slow
 def test_another_repository_and_a_wrong_password_are_refused_before_any_write(paths: MoverPaths) -> None:
-    move(paths, "init")
+    init(paths)
     before = files(paths.repository)
     assert "instead of 0123" in move(paths, "backup", claims=[CLAIM], repositoryId="0123")["error"]
     (paths.secret / "password").write_text("barley")
-    assert "wrong password" in move(paths, "init")["error"]
+    assert "wrong password" in move(paths, "save-objects")["error"]
     assert files(paths.repository) == before
 
 
 @pytest.mark.long
 def test_a_backup_that_builds_on_damaged_data_fails(paths: MoverPaths) -> None:
     (paths.volumes / "shop" / "data" / "big").write_bytes(Path("/bin/sh").read_bytes())
-    move(paths, "init")
+    init(paths)
     assert "error" not in move(paths, "backup", claims=[CLAIM])
     pack, content = max(files(paths.repository / "data").items(), key=lambda each: len(each[1]))
     pack.chmod(0o600)
@@ -74,9 +80,18 @@ def test_a_backup_that_builds_on_damaged_data_fails(paths: MoverPaths) -> None:
     assert "cannot be read back" in move(paths, "backup", claims=[CLAIM])["error"]
 
 
+@pytest.mark.slow
+def test_a_backup_reports_its_bytes(paths: MoverPaths) -> None:
+    init(paths)
+    shown: list[str] = []
+    task: Any = {"action": "backup", "repository": {"secretName": "a"}, "backup": "a", "uid": "1", "claims": [CLAIM]}
+    assert perform(task, paths, shown.append)["claims"][0]["bytes"] == len("committed")
+    assert any(re.fullmatch(r"reading back shop/data: \dB of 9B", each) for each in shown), shown
+
+
 def check_round_trip(paths: MoverPaths, **fields: Any) -> None:
     data = paths.volumes / "shop" / "data"
-    assert "error" not in move(paths, "init", **fields)
+    init(paths, fields["repository"])
     saved = move(paths, "backup", claims=[CLAIM], **fields)["claims"]
     assert "has no backup monday" in move(paths, "read-index", **fields)["error"]
     assert move(paths, "write-index", claims=saved, **fields) == {}
@@ -111,7 +126,7 @@ def test_data_is_saved_restored_and_deleted_over_sftp(paths: MoverPaths, tmp_pat
         try:
             eventually_sync(is_listening)
             known.write_text(f"[127.0.0.1]:{port} {Path(f'{client}.pub').read_text()}")
-            assert "error" in move(paths, "init", repository=repository)
+            assert "error" in move(paths, "save-objects", repository=repository)
             known.write_text(f"[127.0.0.1]:{port} {Path(f'{server}.pub').read_text()}")
             check_round_trip(paths, repository=repository)
         finally:

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from steersman import quantity
 
-from tests.e2e.cluster import World, processes_of_pod, world
+from tests.e2e.cluster import World, command_of, processes_of_pod, world
 from tests.faults.cluster import test_database
 from tests.host.computers import computers
 from tests.support.backups import (
@@ -118,27 +118,50 @@ def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machi
         url = f"http://{address('wiki', '-n', 'wiki').strip()}/"
         eventually_sync(lambda: b.run("curl", "-sm2", url, f"{url}motto/text").out == "written\nahoy", WAIT_S)
 
+        # Installed machines and their addons have keys, tokens and addresses in kube-system.
+        a.steer("addons", "enable", "ingress", "dashboard")
+        eventually_sync(lambda: "xds" in a.steer("get", "endpointslices", "-n", "kube-system"), WAIT_S)
+        a.steer("create", "backup", "tuesday", "-n", "kube-system")
+        snapshot = a.steer("get", "backup", "tuesday", "-o", "jsonpath={.status.objects.snapshot}").strip()
+        restic = ("env", "RESTIC_PASSWORD=sesame", "restic", "--no-cache", f"--repo={directory}")
+        saved = map(json.loads, a.run(*restic, "dump", snapshot, "/objects.jsonl").out.strip().splitlines())
+        assert {each["metadata"]["name"] for each in saved if "namespace" in each["metadata"]} == {"default", "restic"}
+
 
 def kill_at(made: World, kind: str, name: str, step: str, victim: str) -> bool:
-    """Kill the mover or the controller while the mover of a step runs; return whether that moment was caught."""
-    owner = made.json(kind, name)["metadata"]["uid"]
-
-    def pids(selector: str) -> list[int]:
-        pods = made.items("pods", "-n", "kube-system", "-l", selector)
-        return [pid for pod in pods for pid in processes_of_pod(pod["metadata"]["uid"])]
+    """Kill the mover or the controller while restic moves the data of a step; return whether that moment was caught."""
+    selector = f"backup.steersman.io/owner={made.json(kind, name)['metadata']['uid']},backup.steersman.io/step={step}"
 
     def outcome() -> str:
-        if movers := pids(f"backup.steersman.io/owner={owner},backup.steersman.io/step={step}"):
-            if victim == "controller":
-                # A deleted pod is replaced without the back-off of a container that crashes again and again.
-                made.steer("delete", "pod", "-n", "kube-system", "-l", "app=backup", "--grace-period=0", "--force")
-            for pid in movers if victim == "mover" else ():
-                with suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGKILL)
-            return "killed"
-        return "missed" if "completionTime" in made.json(kind, name).get("status", {}) else ""
+        pods = made.items("pods", "-n", "kube-system", "-l", selector)
+        pids = [pid for pod in pods for pid in processes_of_pod(pod["metadata"]["uid"])]
+        if not any({"backup", "restore", "dump"} & set(command_of(pid)) for pid in pids):
+            return "missed" if "completionTime" in made.json(kind, name).get("status", {}) else ""
+        if victim == "controller":
+            # A deleted pod is replaced without the back-off of a container that crashes again and again.
+            made.steer("delete", "pod", "-n", "kube-system", "-l", "app=backup", "--grace-period=0", "--force")
+        for pid in pids if victim == "mover" else ():
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        return "killed"
 
-    return eventually_sync(outcome, WAIT_S, 0.1) == "killed"
+    return eventually_sync(outcome, WAIT_S, 0.05) == "killed"
+
+
+def interrupted(made: World, kind: str, step: str, victim: str) -> str:
+    """Start runs until one is interrupted at a step and has ended as it should; return its name."""
+    for attempt in range(5):
+        name = f"{victim}-{step}-{attempt}"
+        apply(made, kind, name, **(restore_into(name) if kind == "Restore" else {"repository": "main"}))
+        is_killed = kill_at(made, kind.lower(), name, step, victim)
+        status = finished(made, kind.lower(), name)
+        if is_killed and victim == "mover" and "the mover failed" in status["message"]:
+            return name
+        # A mover may end right before the signal.
+        assert status["phase"] == "Completed", status
+        if is_killed and victim == "controller":
+            return name
+    raise AssertionError(f"the step {step} was never caught")
 
 
 def restore_into(namespace: str) -> dict[str, str]:
@@ -151,37 +174,20 @@ def check_copy(made: World, namespace: str, listing: str) -> None:
     made.steer("delete", "namespace", namespace)
 
 
-def test_a_killed_controller_goes_on_and_a_run_with_a_killed_mover_can_be_repeated(tmp_path: Path) -> None:
-    backup_steps, restore_steps = ("objects", "group-1", "index"), ("index", "group-1", "namespaces", "objects")
+@pytest.mark.parametrize("victim", ["controller", "mover"])
+def test_a_killed_controller_goes_on_and_a_run_with_a_killed_mover_can_be_repeated(victim: str, tmp_path: Path) -> None:
     with world(nodes=1) as made:
         start(made, tmp_path)
         start_database(made)
-        for step in backup_steps:
-            apply(made, "Backup", step, repository="main")
-            assert kill_at(made, "backup", step, step, "mover")
-            assert "the mover failed" in finished(made, "backup", step)["message"]
-        apply(made, "Backup", "good", repository="main")
-        assert all(kill_at(made, "backup", "good", step, "controller") for step in backup_steps[:1])
-        print(
-            "controller killed:",
-            [step for step in backup_steps[1:] if kill_at(made, "backup", "good", step, "controller")],
-        )
-        assert finished(made, "backup", "good")["phase"] == "Completed"
+        for step in ("objects", "group-1", "index"):
+            interrupted(made, "Backup", step, victim)
+        made.steer("create", "backup", "good")
         listing = shell(made, "db", LISTING)
-
-        apply(made, "Restore", "resumed", **restore_into("resumed"))
-        print(
-            "controller killed:",
-            [step for step in restore_steps if kill_at(made, "restore", "resumed", step, "controller")],
-        )
-        assert finished(made, "restore", "resumed")["phase"] == "Completed"
-        check_copy(made, "resumed", listing)
-        for step in restore_steps:
-            apply(made, "Restore", step, **restore_into(step))
-            assert kill_at(made, "restore", step, step, "mover")
-            assert "the mover failed" in finished(made, "restore", step)["message"]
-            made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", step)
-            check_copy(made, step, listing)
+        for step in ("index", "group-1", "namespaces", "objects"):
+            namespace = interrupted(made, "Restore", step, victim)
+            if victim == "mover":
+                made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", namespace)
+            check_copy(made, namespace, listing)
         wait_for_cleanup(made)
         assert (claims(made), shell(made, "db", LISTING)) == (["data", "log"], listing)
 
@@ -209,7 +215,8 @@ def test_a_full_repository_and_a_full_node_fail_a_run_that_can_be_repeated(tmp_p
         with full_pool(made):
             assert run(made, "Backup", "no-copy", namespaces=["default"], timeoutSeconds=20)[0] == "PartiallyFailed"
             assert run(made, "Restore", "no-volume", **restore_into("copy"), timeoutSeconds=20)[0] == "Failed"
-            print(made.steer("get", "backups,restores"))
+            for kind, name in (("backup", "no-copy"), ("restore", "no-volume")):
+                assert "not have enough free storage" in made.json(kind, name)["status"]["message"]
             assert shell(made, "db", LISTING) == listing
         made.steer("create", "backup")
         made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", "copy")

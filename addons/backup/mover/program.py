@@ -1,4 +1,4 @@
-"""`python -m addons.backup.mover`: performs the task in the environment."""
+"""`python -m addons.backup.mover.program`: performs the task in the environment."""
 
 from __future__ import annotations
 
