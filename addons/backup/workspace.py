@@ -161,7 +161,11 @@ class Workspace:
             lines = []
         if pod.status.phase == "Failed" or not lines:
             ends = [each.state.terminated for each in pod.status.container_statuses]
-            causes = [pod.status.message, *(f"exit code {end.exit_code} {end.message}" for end in ends), *lines[-1:]]
+            causes = [
+                pod.status.message,
+                *(f"exit code {end.exit_code} {end.message}" for end in ends),
+                *(each for each in lines[-1:] if not each.startswith(PROGRESS_PREFIX)),
+            ]
             raise StepFailed(f"the mover failed on node {pod.spec.node_name}: {' '.join(' '.join(causes).split())}")
         try:
             result: MoverResult = json.loads("".join(dropwhile(_precedes_result, lines)).removeprefix(RESULT_PREFIX))

@@ -17,7 +17,7 @@ from tests.bench.figures import Figure
 from tests.e2e.cluster import World, command_of, processes_of_pod, world
 from tests.support.backups import apply, start, start_pod, wait_for_cleanup
 
-ROUNDS, SIZES_MIB, FILE_MIB = 3, (256, 2048), 8
+ROUNDS, SIZES_MIB, FILE_MIB = 3, (128, 1024), 8
 CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -37,11 +37,11 @@ class Round(NamedTuple):
 
 
 def run() -> list[Figure]:
-    """Measure with random data. Needs root and 7 GiB of disk, and takes about five minutes."""
+    """Measure with random data. Needs root and 3 GiB of disk, and takes about five minutes."""
     figures = []
     with world(nodes=1) as made:
         start(made, made.folder)
-        for name, size in (("data", "3Gi"), ("log", "32Mi")):
+        for name, size in (("data", "2Gi"), ("log", "32Mi")):
             made.steer("apply", "-f", "-", stdin=CLAIM.format(name=name, size=size))
         start_pod(made, "app", "data", "log")
         volume = Path(f"/proc/{processes_of_pod(made.json('pod', 'app')['metadata']['uid'])[0]}/root/a")

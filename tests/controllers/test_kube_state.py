@@ -5,14 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from prometheus_client.parser import text_string_to_metric_families
+from steersman import kinds, testing
 from steersman.apps.v1 import Deployment
+from steersman.controller.manager import Manager
 from steersman.core.v1 import Node, Pod
+from steersman.custom_resources import discovery
 from steersman.manifests.files import parse
+from steersman.messages import codec
 
 from controllers.kube_state.backups import of_backup_object
 from controllers.kube_state.objects import of_node, of_workload
+from controllers.kube_state.page import KubeStatePage
 from controllers.kube_state.pods import of_pod
 from controllers.kube_state.samples import Sample, render
+from host.addons import backup
+from tests.support.eventually import eventually
 
 OBJECTS = r"""
 apiVersion: v1
@@ -88,3 +95,17 @@ def test_a_backup_has_its_phase_and_time_and_a_schedule_its_last_success() -> No
         "last_success_timestamp_seconds": 120,
         "failing": 1,
     }
+
+
+async def test_the_page_has_backups_once_the_cluster_has_their_kind() -> None:
+    async with testing.control_plane("apiserver") as plane:
+        manager = Manager(plane.api, "kube-state")
+        page = KubeStatePage(manager)
+        async with manager:
+            await plane.api.customresourcedefinitions.create(codec.decode_object(backup.objects()[1]))
+            [kind] = await eventually(lambda: discovery.load(plane.api), 60)
+            data = {"metadata": {"name": "monday"}, "spec": {"repository": "main"}}
+            await plane.api.resource(kind).create(codec.decode(kind.message, data))
+            await eventually(lambda: 'backup="monday",schedule="",phase="Pending"} 1' in page.render(), 60)
+    for each in list(kinds.custom()):
+        kinds.remove(each)

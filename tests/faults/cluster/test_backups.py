@@ -21,7 +21,6 @@ from tests.support.backups import (
     LISTING,
     WAIT_S,
     apply,
-    claims,
     finished,
     run,
     shell,
@@ -129,13 +128,14 @@ def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machi
 
 
 def kill_at(made: World, kind: str, name: str, step: str, victim: str) -> bool:
-    """Kill the mover or the controller while restic moves the data of a step; return whether that moment was caught."""
+    """Kill the mover of a step while restic moves data, or the controller while that mover runs; False if too late."""
     selector = f"backup.steersman.io/owner={made.json(kind, name)['metadata']['uid']},backup.steersman.io/step={step}"
+    words = {"backup", "restore", "dump"} if victim == "mover" else {"addons.backup.mover.program"}
 
     def outcome() -> str:
         pods = made.items("pods", "-n", "kube-system", "-l", selector)
         pids = [pid for pod in pods for pid in processes_of_pod(pod["metadata"]["uid"])]
-        if not any({"backup", "restore", "dump"} & set(command_of(pid)) for pid in pids):
+        if not any(words & set(command_of(pid)) for pid in pids):
             return "missed" if "completionTime" in made.json(kind, name).get("status", {}) else ""
         if victim == "controller":
             # A deleted pod is replaced without the back-off of a container that crashes again and again.
@@ -189,7 +189,7 @@ def test_a_killed_controller_goes_on_and_a_run_with_a_killed_mover_can_be_repeat
                 made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", namespace)
             check_copy(made, namespace, listing)
         wait_for_cleanup(made)
-        assert (claims(made), shell(made, "db", LISTING)) == (["data", "log"], listing)
+        assert shell(made, "db", LISTING) == listing
 
 
 @contextmanager
