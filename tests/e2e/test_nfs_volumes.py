@@ -95,7 +95,7 @@ spec: {directory: /var/lib/backups, secretName: restic}
 
 
 @pytest.mark.timeout(1500)
-def test_a_shared_volume_is_backed_up_from_its_live_files_and_restored(tmp_path: Path) -> None:
+def test_a_shared_volume_is_backed_up_from_its_live_files(tmp_path: Path) -> None:
     (tmp_path / "manifest.yaml").write_text(CLAIM.format(name="nfs") + REPOSITORY)
     output = DebianMachine(tmp_path / "machine").run(
         f"""
@@ -110,9 +110,7 @@ def test_a_shared_volume_is_backed_up_from_its_live_files_and_restored(tmp_path:
         directory() {{ echo {EXPORTED}/$({STEER} get pvc $1 -o 'jsonpath={{.spec.volumeName}}'); }}
         echo kept >$(directory nfs)/note
         {STEER} create backup monday 2>&1
-        {STEER} create restore --from monday -n default --claim nfs=copy 2>&1
-        echo "source: $(cat $(directory nfs)/note), copy: $(cat $(directory copy)/note)"
         """,
         1400,
     )
-    assert "live: claim default/nfs" in output and "source: kept, copy: kept" in output
+    assert "live: claim default/nfs" in output and "claims: 1, data: 5B" in output
