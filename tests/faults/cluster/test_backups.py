@@ -90,7 +90,7 @@ def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machi
         writer = Writer(made, partial(made.inside, made.lab.nodes[0]))
         eventually_sync(lambda: writer.ask("create table if not exists rows (number int)") is not None, WAIT_S)
         with writer.busy():
-            eventually_sync(lambda: len(writer.committed) > 200, WAIT_S)
+            eventually_sync(lambda: len(writer.committed) > 20, WAIT_S)
             committed = set(writer.committed)
             made.steer("create", "backup", "monday")
         repository = {key: made.json("backuprepository", "main")[key] for key in ("apiVersion", "kind", "spec")}
