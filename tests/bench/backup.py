@@ -37,7 +37,7 @@ class Round(NamedTuple):
 
 
 def run() -> list[Figure]:
-    """Measure with random data. Needs root and 3 GiB of disk, and takes about five minutes."""
+    """Measure with random data. Needs root, 3 GiB of disk and an idle machine."""
     figures = []
     with world(nodes=1) as made:
         start(made, made.folder)
