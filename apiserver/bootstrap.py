@@ -7,6 +7,7 @@ import ipaddress
 import random
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import grpc
@@ -31,13 +32,14 @@ from apiserver.authn.service_account_tokens import ACCOUNTS, ServiceAccountToken
 from apiserver.authn.token_authenticator import TokenAuthenticator
 from apiserver.config import ApiserverSettings, AuditSettings, TokenSettings
 from apiserver.flowcontrol import FlowController
+from apiserver.history import recorder
 from apiserver.metrics import Metrics
 from apiserver.registry import autoscalers
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import RegistryDeps
+from apiserver.rpc import history, metrics_history, resources, token_issuer, version
 from apiserver.rpc import metrics as metrics_rpc
-from apiserver.rpc import metrics_history, resources, token_issuer, version
 from apiserver.rpc.certificates import CertificateHandlers
 from apiserver.rpc.heartbeats import HeartbeatHandlers
 from apiserver.rpc.metrics_history import MetricsHistory
@@ -134,6 +136,9 @@ class Apiserver:
         )
         tokens = TokenAuthenticator(accounts, BootstrapTokens(self.registries["steersman.core.v1.Secrets"], clock))
         self._server_metrics = self._metrics()
+        self._history = deps.history
+        self._history.namespace_uid = partial(_namespace_uid, self.registries[NAMESPACES])
+        self._history.count_dropped = self._server_metrics.history_dropped.inc
         self._is_ready = asyncio.Event()
         self._audit_file: RotatedFile | None = None
         self._audit_writer: BackgroundWriter | None = None
@@ -145,6 +150,7 @@ class Apiserver:
             [
                 *_handlers(self.registries, pipeline, accounts, tokens, clock, node_channel, self._lease),
                 MetricsHistory(settings.metrics_url).handler(pipeline),
+                history.HistoryHandlers(self._history, pipeline, clock.sleep).handler(),
                 token_issuer.handler(settings.tokens.issuer, accounts.key_set()),
                 self._custom.services,
             ],
@@ -154,6 +160,7 @@ class Apiserver:
                 metrics_rpc.PODS,
                 metrics_rpc.NODES,
                 metrics_history.SERVICE,
+                history.SERVICE,
                 token_issuer.SERVICE,
                 version.SERVICE,
             ],
@@ -229,7 +236,7 @@ class Apiserver:
                 self._revision,
                 interval_s=self._settings.compaction_interval_s,
                 sleep=self._sleep,
-                bytes_written=lambda: sum(registry.cache.bytes_written for registry in self.registries.values()),
+                bytes_written=self._bytes_written,
             )
             self._tasks.append(asyncio.create_task(compacting, name="compaction"))
         if self._encrypted is not None and self._settings.encryption is not None:
@@ -239,6 +246,7 @@ class Apiserver:
         self._tasks.append(asyncio.create_task(self._custom.run(), name="custom resources"))
         recording = self._deletions.run(self.registries["steersman.core.v1.Events"].create)
         self._tasks.append(asyncio.create_task(recording, name="deletion events"))
+        self._tasks.append(asyncio.create_task(self._history.run(), name="history"))
         self._tasks.append(asyncio.create_task(self._renew_lease(), name="lease"))
         self._tasks.append(asyncio.create_task(self._become_ready(), name="become ready"))
 
@@ -309,6 +317,10 @@ class Apiserver:
         """Return the newest revision of the store that any cache has reached."""
         return max(registry.cache.revision for registry in self.registries.values())
 
+    def _bytes_written(self) -> int:
+        """Return the size of all values that the store keeps until it is compacted, as far as it is known here."""
+        return self._history.log.bytes_written + sum(each.cache.bytes_written for each in self.registries.values())
+
     async def ready(self) -> None:
         """Wait until requests are served, and the objects that every cluster has exist."""
         await self._tasks[-1]
@@ -327,6 +339,9 @@ class Apiserver:
     async def stop(self, grace_s: float = 1.0) -> None:
         """Stop accepting requests, and give running ones `grace_s` seconds."""
         await self._server.stop(grace_s)
+        with suppress(TimeoutError, *recorder.FAILURES):
+            async with asyncio.timeout(max(grace_s, recorder.LAST_FLUSH_S)):
+                await self._history.flush()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -364,7 +379,13 @@ def _registry_deps(storage: Storage, settings: ApiserverSettings, clock: Clock, 
         new_suffix=lambda: _suffix(chance),
         freshness=RevisionReader(storage),
         allocator=Allocator(storage, settings.ranges, chance),
+        history=recorder.HistoryRecorder(storage, clock, settings.history_bytes),
     )
+
+
+def _namespace_uid(namespaces: Registry, name: str) -> str:
+    entry = namespaces.cache.get(namespaces.prefix + name)
+    return str(entry.cache_data) if entry is not None else ""
 
 
 def _lease(

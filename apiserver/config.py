@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from steersman.server.tls import TLSFiles
 
 DEFAULT_ISSUER = "https://kubernetes.default.svc.cluster.local"
+HISTORY_MB = 64
 
 
 @dataclass(frozen=True)
@@ -84,6 +85,7 @@ class ApiserverSettings:
         not_ready_toleration_s: how long pods stay on a node that is not ready.
         unreachable_toleration_s: how long pods stay on a node that is lost; its heartbeats have been missing by then.
         compaction_interval_s: how long the store keeps history; 0: never compact.
+        history_bytes: maximum size of the history of changes in the store; 0: none is recorded.
         tokens: service account tokens.
         encryption: file with the encryption configuration; None: values are not encrypted.
         audit: the audit log; None: none is written.
@@ -101,6 +103,7 @@ class ApiserverSettings:
     not_ready_toleration_s: int = 300
     unreachable_toleration_s: int = 300
     compaction_interval_s: float = 300.0
+    history_bytes: int = HISTORY_MB * 1024 * 1024
     tokens: TokenSettings = field(default_factory=TokenSettings)
     encryption: Path | None = None
     audit: AuditSettings | None = None

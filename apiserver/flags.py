@@ -11,7 +11,7 @@ from pathlib import Path
 from steersman.rules.services.ip_families import family_of
 from steersman.server import flags
 
-from apiserver.config import DEFAULT_ISSUER, ApiserverSettings, AuditSettings, ServiceRange, TokenSettings
+from apiserver.config import DEFAULT_ISSUER, HISTORY_MB, ApiserverSettings, AuditSettings, ServiceRange, TokenSettings
 
 EXAMPLES = """\
   # one store member and this machine's certificates
@@ -69,6 +69,13 @@ def _add_store(made: ArgumentParser) -> None:
         default=300.0,
         metavar="S",
         help="how long the store keeps history, in seconds; 0: never compact",
+    )
+    group.add_argument(
+        "--history-size",
+        type=int,
+        default=HISTORY_MB,
+        metavar="MB",
+        help="maximum size of the changes and deletions that are kept for steer undo; 0: record none",
     )
     group.add_argument(
         "--encryption-provider-config",
@@ -188,6 +195,8 @@ def settings_of(arguments: Namespace) -> ApiserverSettings:
         raise SystemExit("error: --tls-cert-file, --tls-private-key-file and --client-ca-file are required")
     if arguments.max_requests_inflight < 1:
         raise SystemExit("error: --max-requests-inflight must be 1 or more")
+    if arguments.history_size < 0:
+        raise SystemExit("error: --history-size must be 0 or more")
     try:
         low, _, high = arguments.service_node_port_range.partition("-")
         ranges = ServiceRange(arguments.service_cluster_ip_range, int(low), int(high))
@@ -206,6 +215,7 @@ def settings_of(arguments: Namespace) -> ApiserverSettings:
         not_ready_toleration_s=arguments.default_not_ready_toleration_seconds,
         unreachable_toleration_s=arguments.default_unreachable_toleration_seconds,
         compaction_interval_s=arguments.etcd_compaction_interval,
+        history_bytes=arguments.history_size * 1024 * 1024,
         encryption=arguments.encryption_provider_config,
         audit=_audit(arguments),
         seats=arguments.max_requests_inflight,

@@ -10,7 +10,7 @@ from apiserver.watchcache.cache import WatchCache
 
 
 class Metrics:
-    """Metrics of requests, streams, watch caches and the audit log."""
+    """Metrics of requests, streams, watch caches, the audit log and the history."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         names = ["resource", "verb"]
@@ -21,6 +21,9 @@ class Metrics:
         self.watchers = Gauge("apiserver_watchers", "Open watches", ["resource"], registry=registry)
         self.audit_dropped = Counter(
             "apiserver_audit_events_dropped", "Audit events that could not be written", registry=registry
+        )
+        self.history_dropped = Counter(
+            "apiserver_history_changes_dropped", "Changes that are missing from the history", registry=registry
         )
 
     def add_cache(self, resource: str, cache: WatchCache) -> None:

@@ -23,7 +23,9 @@ from apiserver.authz.attributes import Attributes
 
 API_VERSION = "audit.k8s.io/v1"
 # These bodies contain credentials. Never log them, whatever the policy says.
-CREDENTIALS = frozenset({("authentication.k8s.io", "tokenreviews"), ("", "serviceaccounts/token")})
+CREDENTIALS = frozenset(
+    {("authentication.k8s.io", "tokenreviews"), ("", "serviceaccounts/token"), ("history.steersman.io", "changes")}
+)
 
 
 class Sink(Protocol):

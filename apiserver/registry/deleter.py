@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from google.protobuf.message import Message
 from steersman.core.v1 import Pod
 from steersman.meta.v1.options_pb2 import DeleteOptions
 from steersman.meta.v1.requests_pb2 import WriteOptions
@@ -56,15 +55,16 @@ class ObjectDeleter:
             if isinstance(removed, KeyChanged):
                 raise removed
             if not write_options.dry_run:
-                self._record(user, obj)
+                self._record(user, obj, stored, removed.revision)
             return removed
         if marked == obj or write_options.dry_run:
             return WriteResult(marked, stored.revision, write.warnings)
         revision = await steps.storage.update(stored.key, steps.encode(marked), revision=stored.revision)
-        self._record(user, obj)
+        self._record(user, obj, stored, revision)
         return WriteResult(marked, revision, write.warnings)
 
-    def _record(self, user: User, obj: Message) -> None:
+    def _record(self, user: User, obj: ApiObject, stored: Stored, revision: int) -> None:
+        self._steps.deps.history.deleted(user, self._steps.kind, obj, stored.value, revision)
         if isinstance(obj, Pod) and not is_terminating(obj):
             self._steps.deps.deletions.record(user, obj, self._steps.now())
 

@@ -230,9 +230,12 @@ class ObjectUpdater:
         reservations = await steps.allocate(new, old) if not update_kind.status else []
         if options.dry_run:
             return WriteResult(new, stored.revision, warnings)
-        outcome = await self._store(stored, old, new, reservations, write.guard)
+        data = steps.encode(new)
+        outcome = await self._store(stored, old, new, data, reservations, write.guard)
         if isinstance(outcome, KeyChanged):
             return outcome
+        if not update_kind.status and not update_kind.is_complete:
+            steps.deps.history.updated(user, steps.kind, old, new, (stored.value, data), outcome)
         part = "status" if update_kind.status else "object"
         self._log.debug(
             "updated", resource=steps.resource, name=new.metadata.name, part=part, user=user.name, revision=outcome
@@ -284,11 +287,17 @@ class ObjectUpdater:
         return violations
 
     async def _store(
-        self, stored: Stored, old: ApiObject, new: ApiObject, reservations: list[CreateKey], guard: WriteGuard | None
+        self,
+        stored: Stored,
+        old: ApiObject,
+        new: ApiObject,
+        data: bytes,
+        reservations: list[CreateKey],
+        guard: WriteGuard | None,
     ) -> int | KeyChanged:
         """Write the new object if the stored one is unchanged; return the revision, or the conflict."""
         steps = self._steps
-        data, released = steps.encode(new), steps.released_keys(old, new)
+        released = steps.released_keys(old, new)
         try:
             return await commit(
                 guard,

@@ -18,6 +18,7 @@ from apiserver.admission.chain import AdmissionChain
 from apiserver.admission.plugin import WriteGuard
 from apiserver.apply import managers
 from apiserver.deletion_events import DeletionEvents
+from apiserver.history.recorder import HistoryRecorder
 from apiserver.registry import allocation
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.autoscalers import Autoscalers
@@ -46,6 +47,7 @@ class RegistryDeps:
     new_suffix: Callable[[], str]
     allocator: Allocator
     freshness: RevisionReader
+    history: HistoryRecorder
     admission: AdmissionChain = field(default_factory=AdmissionChain)
     autoscalers: Autoscalers = field(default_factory=Autoscalers)
     deletions: DeletionEvents = field(default_factory=DeletionEvents)

@@ -129,6 +129,8 @@ _SYSTEM: dict[str, list[PolicyRule]] = {
         rule("create", _AUTHZ, "selfsubjectaccessreviews selfsubjectrulesreviews"),
         rule("create", _AUTHN, "selfsubjectreviews"),
     ],
+    # Ours. The apiserver shows each user only the changes of kinds that the user may list.
+    "system:history-reader": [rule("get list", "history.steersman.io", "changes")],
     "system:cluster-trust-bundle-discovery": [rule(READ, _CERTIFICATES, "clustertrustbundles")],
     "system:auth-delegator": [
         rule("create", _AUTHN, "tokenreviews"),
@@ -478,6 +480,7 @@ _BINDINGS: list[tuple[str, str, str]] = [
     ("system:discovery", "", "system:authenticated"),
     ("system:public-info-viewer", "", "system:authenticated system:unauthenticated"),
     ("system:basic-user", "", "system:authenticated"),
+    ("system:history-reader", "", "system:authenticated"),
     ("system:monitoring", "", "system:monitoring"),
     ("system:cluster-trust-bundle-discovery", "", "system:serviceaccounts"),
     ("system:node", "", ""),

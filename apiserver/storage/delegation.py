@@ -29,6 +29,10 @@ class DelegatingStorage(Storage, abc.ABC):
         return await self._storage.revision()
 
     @override
+    async def quota_bytes(self) -> int:
+        return await self._storage.quota_bytes()
+
+    @override
     async def reports_exact_progress(self) -> bool:
         return await self._storage.reports_exact_progress()
 

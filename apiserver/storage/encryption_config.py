@@ -16,7 +16,7 @@ from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load_f
 
 from apiserver import errors
 from apiserver.storage.encryption import EncryptedStorage, Keyring
-from apiserver.storage.interface import KEY_ROOT, Compacted
+from apiserver.storage.interface import HISTORY_OBJECTS_ROOT, KEY_ROOT, Compacted
 
 log = structlog.get_logger(__name__)
 
@@ -64,11 +64,10 @@ def _list(path: Path, holder: Any, name: str, at: str = "") -> list[Any]:
 
 def _prefixes(path: Path, at: str, name: str) -> list[str]:
     known = {kind.qualified_plural for kind in kinds.every()}
-    if name == "*.*":
-        return [f"{KEY_ROOT}{each}/" for each in sorted(known)]
-    if name not in known:
+    if name != "*.*" and name not in known:
         raise EncryptionFileError(path, f"{at}: no kind {name!r} is served")
-    return [f"{KEY_ROOT}{name}/"]
+    names = sorted(known) if name == "*.*" else [name]
+    return [f"{root}{each}/" for root in (KEY_ROOT, HISTORY_OBJECTS_ROOT) for each in names]
 
 
 def _keyring(path: Path, at: str, providers: list[Any]) -> Keyring:

@@ -326,6 +326,10 @@ class EtcdStorage(Storage):
         return int(answer.header.revision)
 
     @override
+    async def quota_bytes(self) -> int:
+        return int((await self._call(_STATUS, rpc_pb2.StatusRequest())).dbSizeQuota)
+
+    @override
     async def reports_exact_progress(self) -> bool:
         # Fixed in etcd 3.4.31 and 3.5.13 (etcd-io/etcd#15220).
         answer = await self._call(_STATUS, rpc_pb2.StatusRequest())

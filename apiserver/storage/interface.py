@@ -9,6 +9,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from typing import NamedTuple, Protocol
 
 KEY_ROOT = "/registry/"
+# Earlier versions of objects, by kind like those below `KEY_ROOT`.
+HISTORY_OBJECTS_ROOT = "/history/objects/"
 
 
 class Stored(NamedTuple):
@@ -165,6 +167,10 @@ class Storage(Protocol):
 
     async def revision(self) -> int:
         """Return the current revision, as of the call or later."""
+        ...
+
+    async def quota_bytes(self) -> int:
+        """Return the size at which the store refuses writes; 0 if it does not tell, like etcd before 3.6."""
         ...
 
     async def reports_exact_progress(self) -> bool:

@@ -139,6 +139,10 @@ class MemoryStorage(Storage):
         return self._revision
 
     @override
+    async def quota_bytes(self) -> int:
+        return 0
+
+    @override
     async def reports_exact_progress(self) -> bool:
         return True
 

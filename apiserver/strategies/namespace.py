@@ -28,7 +28,7 @@ def finalizer_violations(namespace: Namespace, *, allowed: Iterable[str] = ()) -
 
 
 class NamespaceStrategy(Strategy[Namespace]):
-    """Sets the phase, the finalizer and the name label."""
+    """Sets the phase, the finalizer and the name label. Keeps the uid in the cache, for the history."""
 
     message = Namespace
     fields: ClassVar = {
@@ -36,6 +36,10 @@ class NamespaceStrategy(Strategy[Namespace]):
             "Terminating" if namespace.metadata.HasField("deletion_timestamp") else str(namespace.status.phase)
         ),
     }
+
+    @override
+    def cache_data(self, obj: Namespace) -> str:
+        return str(obj.metadata.uid)
 
     @override
     def default(self, obj: Namespace) -> None:

@@ -15,6 +15,7 @@ from steersman.core.v1 import ConfigMap
 from steersman.meta.v1 import ListRequest
 
 from apiserver.config import ServiceRange
+from apiserver.history.recorder import HistoryRecorder
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.registry import Registry
 from apiserver.registry.strategy import Strategy
@@ -160,6 +161,7 @@ def registry_on(storage: Lagging) -> Registry:
         new_suffix=str,
         allocator=Allocator(storage, ServiceRange(), random.Random(1)),
         freshness=RevisionReader(storage),
+        history=HistoryRecorder(storage, RealClock(), 0),
     )
     return Registry(kinds.of(ConfigMap), Strategy(), around)
 

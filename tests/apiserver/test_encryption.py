@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
@@ -18,20 +17,10 @@ from apiserver.storage.etcd import EtcdStorage, open_channels
 from apiserver.storage.memory import MemoryStorage
 from tests.apiserver.objects import config_map
 from tests.store.process import StoreProcess
-from tests.support.apiserver.encryption import WORD, secret, serving
+from tests.support.apiserver.encryption import WORD, configuration, secret, serving
 from tests.support.eventually import eventually
 
 PLACE = "/registry/secrets/default/s"
-
-
-def configuration(path: Path, *keys: str, identity: bool = True, resources: tuple[str, ...] = ("secrets",)) -> Path:
-    """Write a configuration. The bytes of a key are its name, repeated."""
-    listed = [{"name": key, "secret": base64.b64encode((key * 32)[:32].encode()).decode()} for key in keys]
-    providers: list[Any] = [{"aesgcm": {"keys": listed}}] if keys else []
-    providers += [{"identity": {}}] if identity else []
-    entry = {"resources": list(resources), "providers": providers}
-    path.write_text(yaml.safe_dump({"kind": "EncryptionConfiguration", "resources": [entry]}))
-    return path
 
 
 async def test_a_dump_of_a_real_store_shows_no_secret(identities: tuple[Path, Authority], tmp_path: Path) -> None:

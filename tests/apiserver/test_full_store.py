@@ -15,26 +15,7 @@ from steersman.rules.nodes.heartbeats import EXPIRE_S, FENCE_S, IDENTITY, IDENTI
 from steersman.streams.heartbeats import HeartbeatStream
 from steersman.testing import run_virtual
 
-from apiserver import errors as domain
-from apiserver.storage.memory import MemoryStorage
-
-
-class FillingStorage(MemoryStorage):
-    """Refuses writes while `is_full` is set, except for one key."""
-
-    is_full = False
-
-    def _check(self, key: str) -> None:
-        if self.is_full and not key.endswith("/other"):
-            raise domain.StorageFull("the disk of the store is full")
-
-    async def create(self, key: str, *arguments: Any, **options: Any) -> int:
-        self._check(key)
-        return await super().create(key, *arguments, **options)
-
-    async def update(self, key: str, *arguments: Any, **options: Any) -> int:
-        self._check(key)
-        return await super().update(key, *arguments, **options)
+from tests.support.apiserver.filling_storage import FillingStorage
 
 
 @pytest.fixture

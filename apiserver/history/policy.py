@@ -1,0 +1,68 @@
+"""Which writes are worth undoing."""
+
+from __future__ import annotations
+
+from apiserver.authn.user import NODE_PREFIX, User
+from apiserver.registry.system_fields import copy_of
+from component_base.api_object import ApiObject
+
+# Kinds that describe the running cluster. Their writers make them again.
+_UNRECORDED = frozenset(
+    {
+        "certificatesigningrequests.certificates.k8s.io",
+        "csinodes.storage.k8s.io",
+        "csistoragecapacities.storage.k8s.io",
+        "events",
+        "events.events.k8s.io",
+        "leases.coordination.k8s.io",
+        "podcertificaterequests.certificates.k8s.io",
+        "volumeattachments.storage.k8s.io",
+    }
+)
+# A controller would make these again, but without the data or with another password.
+_IRREPLACEABLE = frozenset({"persistentvolumeclaims", "secrets"})
+_COMPONENTS = frozenset(
+    {
+        "system:apiserver",
+        "system:cloud-controller-manager",
+        "system:ingress",
+        "system:kube-controller-manager",
+        "system:kube-scheduler",
+    }
+)
+# The Endpoints of a Service have this label in place of an owner.
+_ENDPOINTS_MANAGED_BY = "endpoints.kubernetes.io/managed-by"
+
+
+def is_component(user: User) -> bool:
+    """Return whether a user is a part of the cluster."""
+    return user.name in _COMPONENTS or user.name.startswith(NODE_PREFIX)
+
+
+def records_deletion(resource: str, obj: ApiObject) -> bool:
+    """Return whether the deletion of an object is recorded, whoever asks for it."""
+    if resource in _UNRECORDED or obj.metadata.HasField("deletion_timestamp"):
+        return False
+    return resource in _IRREPLACEABLE or not _is_controlled(resource, obj)
+
+
+def records_update(user: User, resource: str, old: ApiObject, new: ApiObject) -> bool:
+    """Return whether an update of more than the status is recorded."""
+    if resource in _UNRECORDED or is_component(user):
+        return False
+    if old.metadata.HasField("deletion_timestamp") or _is_controlled(resource, old):
+        return False
+    return new.metadata.generation != old.metadata.generation or _content(new) != _content(old)
+
+
+def _is_controlled(resource: str, obj: ApiObject) -> bool:
+    if resource == "endpoints" and _ENDPOINTS_MANAGED_BY in obj.metadata.labels:
+        return True
+    owners = obj.metadata.owner_references
+    return bool(owners) and any(owner.controller for owner in owners)
+
+
+def _content(obj: ApiObject) -> ApiObject:
+    content = copy_of(obj)
+    content.metadata.ClearField("managed_fields")
+    return content
