@@ -64,6 +64,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "tree": ("tree", "Show an object's owners and owned objects as a tree"),
     "ui": ("ui", "Browse the cluster in a terminal UI"),
     "uncordon": ("uncordon", "Mark nodes as schedulable"),
+    "undo": ("undo", "Bring back deleted objects, or take back changes"),
     "uninstall": ("uninstall", "Delete releases with all their objects"),
     "upgrade": ("upgrade", "Upgrade a release to another chart or other values"),
     "version": ("version", "Print client and server versions"),
@@ -100,7 +101,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
     "Install a cluster on several machines": ("init", "join", "token", "start", "restart", "reset"),
     "Create and change objects": (
         *("apply", "diff", "create", "run", "expose", "edit", "patch", "replace", "set"),
-        *("label", "annotate", "delete", "lint", "kustomize"),
+        *("label", "annotate", "delete", "undo", "lint", "kustomize"),
     ),
     "Inspect objects": ("get", "describe", "tree", "events", "top", "wait", "explain", "dashboard", "ui"),
     "Roll out and scale": ("rollout", "scale", "autoscale"),

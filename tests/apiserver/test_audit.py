@@ -9,9 +9,11 @@ from typing import Any
 
 import pytest
 import yaml
+from steer.undo import history_client
 from steersman import auth_reviews, errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.authentication.v1 import TokenReview
+from steersman.history.v1.history_pb2 import ListChangesRequest
 
 from apiserver.audit import policy
 from apiserver.audit.log import RotatedFile
@@ -184,6 +186,15 @@ async def test_tokens_are_never_written_down(audited: tuple[Served, Path]) -> No
     event = await written(log, lambda e: e["objectRef"].get("resource") == "tokenreviews")
     assert event["level"] == "Metadata"
     assert "opens-doors" not in log.read_text()
+
+
+async def test_objects_from_the_history_are_never_written_down(audited: tuple[Served, Path]) -> None:
+    served, log = audited
+    await history_client.list_changes(
+        served.as_user("admin", "system:masters"), ListChangesRequest(namespace="default")
+    )
+    event = await written(log, lambda e: e["objectRef"].get("resource") == "changes")
+    assert event["level"] == "Metadata"
 
 
 @pytest.mark.parametrize("name", ["v1", "v2"])

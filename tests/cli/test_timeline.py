@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import json
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 from steer.describe import timeline
+from steer.describe.timeline_reader import read_timeline
 from steersman import kinds
 from steersman.client import Api
 from steersman.messages import codec
+from steersman.server.pki import Authority
 
+from apiserver.storage.memory import MemoryStorage
 from tests.apiserver.objects import config_map, pod
+from tests.support.apiserver.encryption import serving
+from tests.support.apiserver.server import identities as identities
 from tests.support.cli.cluster import Cluster
 
 
@@ -204,3 +210,20 @@ def test_an_object_that_never_existed(cluster: Cluster, namespace: str) -> None:
     done = cluster.run("timeline", "pod/never", "-n", namespace)
     assert done.code == 4
     assert cluster.run("timeline", "pods").code == 2
+
+
+async def test_the_history_outlasts_a_restart_and_names_users(identities: tuple[Path, Authority]) -> None:
+    storage = MemoryStorage()
+    async with serving(storage, *identities, None) as api:
+        await api.configmaps.create(config_map(a="1"))
+        await api.configmaps.update(config_map(a="2"), field_manager="tool")
+        await api.configmaps.delete("c")
+        recent = await read_timeline(api, kinds.by_name("cm"), "c", "default")
+    async with serving(storage, *identities, None) as api:
+        later = await read_timeline(api, kinds.by_name("cm"), "c", "default")
+    for found in (recent, later):
+        assert found.entries[0].what == "created"
+        assert [(entry.who, entry.what) for entry in found.entries[1:]] == [
+            ("admin", "data.a 1 → 2"),
+            ("admin", "deleted"),
+        ]

@@ -119,3 +119,32 @@ def test_a_database_keeps_its_volumes_through_power_cuts_growth_and_a_move() -> 
     # They are released when the last process of a machine has ended.
     eventually_sync(lambda: not attached(made))
     assert not [each for each in Path("/proc/self/mountinfo").read_text().splitlines() if str(made.folder) in each]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("store", ["steersman", "etcd"])
+def test_a_deleted_namespace_comes_back_with_its_data_after_a_restart(store: str) -> None:
+    with world(nodes=2) as made:
+        made.up("--nodes", "2", "--store", store)
+        eventually_sync(lambda: made.items("storageclasses"), 30)
+        made.steer("create", "namespace", "shop")
+        made.steer("apply", "-n", "shop", "-f", "-", stdin=DATABASE)
+        made.steer("create", "secret", "generic", "login", "-n", "shop", "--from-literal=password=swordfish")
+        made.steer("rollout", "status", "sts/db", "-n", "shop", "--timeout=90s")
+        for pod in ("db-0", "db-1"):
+            made.steer("exec", "-n", "shop", pod, "--", "sh", "-c", f"printf {pod} | tee /dev/xvda >/data/row; sync")
+        made.steer("delete", "namespace", "shop")
+        made.steer("lab", "stop", made.name)
+        made.steer("lab", "start", made.name)
+
+        output = made.steer("undo", "namespace/shop", "--yes")
+
+        assert output.count("has its data") == 4
+        made.steer("rollout", "status", "sts/db", "-n", "shop", "--timeout=90s")
+        for pod in ("db-0", "db-1"):
+            assert (
+                made.steer("exec", "-n", "shop", pod, "--", "sh", "-c", "cat /data/row; head -c 4 /dev/xvda") == pod * 2
+            )
+        assert (
+            made.steer("get", "secret/login", "-n", "shop", "-o", "jsonpath={.data.password}").strip() == "c3dvcmRmaXNo"
+        )

@@ -22,7 +22,7 @@ EPILOG = """\b
 Examples:
   steer timeline pod/web-6n-x2x
   steer timeline deploy/web --owned        include its replica sets and pods
-  steer timeline pod/gone                  works for recently deleted objects
+  steer timeline pod/gone                  works for deleted objects
 """
 _COLOURS = {timeline.CREATED: "green", timeline.DELETED: "red", timeline.WARNING: "yellow"}
 
@@ -36,8 +36,8 @@ _COLOURS = {timeline.CREATED: "green", timeline.DELETED: "red", timeline.WARNING
 def command(ctx: click.Context, what: tuple[str, ...], namespace: str | None, owned: bool, fmt: str | None) -> None:
     """Show the history of an object: its changes, who made them, and its events.
 
-    Changes are available as long as the apiserver keeps them in its watch cache. Earlier entries are derived from the
-    timestamps in the object itself.
+    Changes by users come from the history of `steer undo`, and all recent ones from the apiserver's watch cache. Other
+    entries are derived from the timestamps in the object itself.
     """
 
     async def work(api: Api) -> None:

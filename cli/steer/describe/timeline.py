@@ -14,6 +14,7 @@ from steersman.rules.owners import controller_of
 
 if TYPE_CHECKING:
     from steersman.core.v1 import ContainerStatus, Event
+    from steersman.history.v1.history_pb2 import Change
     from steersman.messages.types import Object
 
 CREATED, CHANGED, DELETED, EVENT, WARNING = "created", "changed", "deleted", "event", "warning"
@@ -55,29 +56,44 @@ def merge_entries(entries: Iterable[TimelineEntry]) -> list[TimelineEntry]:
 # --- versions -------------------------------------------------------------------------------------------------------
 
 
-def version_entries(versions: Sequence[tuple[str, Any]], about: str = "") -> list[TimelineEntry]:
+def version_entries(
+    versions: Sequence[tuple[str, Any]], about: str = "", recorded: Sequence[Change] = ()
+) -> list[TimelineEntry]:
     """Return the entries for an object's versions.
 
     Args:
         versions: event type ("ADDED", "MODIFIED", "DELETED") and object, oldest first.
         about: name of the object, in a timeline of several objects.
+        recorded: changes from the apiserver's history, which know the user and the time of a version.
     """
     found: list[TimelineEntry] = []
+    by_revision = {str(change.revision): change for change in recorded}
     before: Any = None
     when = datetime.min.replace(tzinfo=UTC)
     for index, (type, obj) in enumerate(versions):
         created = from_timestamp(obj.metadata.creation_timestamp)
         when = max(when, created, *_moments_since(obj, before))
+        change = by_revision.get(obj.metadata.resource_version)
+        user = change.user if change is not None else ""
+        if change is not None:
+            when = max(when, from_timestamp(change.time))
         if type == "ADDED":
             found.append(TimelineEntry(when, _writer(obj, before), f"created{_generation(obj)}", CREATED, about, index))
         elif type == "DELETED":
-            found.append(TimelineEntry(when, "", "deleted", DELETED, about, index))
+            found.append(TimelineEntry(when, user, "deleted", DELETED, about, index))
         elif before is not None:
             changes = differences(codec.encode(before), codec.encode(obj))
             if changes:
-                found.append(TimelineEntry(when, _writer(obj, before, changes), _shown(changes), CHANGED, about, index))
+                who = user or _writer(obj, before, changes)
+                found.append(TimelineEntry(when, who, _shown(changes), CHANGED, about, index))
         before = obj
     return found
+
+
+def recorded_entry(change: Change, fields: Sequence[str], about: str = "") -> TimelineEntry:
+    """Return the entry for a change from the apiserver's history, with the lines about its fields."""
+    what, sort = ("deleted", DELETED) if change.is_deletion else (_shown(fields) or "changed", CHANGED)
+    return TimelineEntry(from_timestamp(change.time), change.user, what, sort, about, -7)
 
 
 def _generation(obj: Any) -> str:
@@ -157,7 +173,7 @@ def differences(before: Any, after: Any, path: str = "") -> list[str]:
     if path.endswith(("containerStatuses", "ontainerStatuses")):
         return _of_containers(before or [], after or [])
     if isinstance(before, list) and isinstance(after, list):
-        key = _key_of([*before, *after])
+        key = list_key([*before, *after])
         if key:
             left, right = ({str(each[key]): each for each in side} for side in (before, after))
             names = dict.fromkeys([*left, *right])
@@ -165,7 +181,7 @@ def differences(before: Any, after: Any, path: str = "") -> list[str]:
     return [f"{path} {_value(before)} → {_value(after)}" if before is not None else f"{path} = {_value(after)}"]
 
 
-def _key_of(items: Sequence[Any]) -> str:
+def list_key(items: Sequence[Any]) -> str:
     """Return the field that identifies elements of a list; "" if there is none."""
     if not items or not all(isinstance(each, Mapping) for each in items):
         return ""

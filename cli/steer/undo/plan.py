@@ -1,0 +1,172 @@
+"""Decides what an undo writes, in which order, and what conflicts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from steersman.history.v1.history_pb2 import Change
+
+from steer.undo import restoration
+from steer.undo.reversal import Manifest, content, reverse
+from steer.undo.selection import DEFINITIONS, NAMESPACES, ObjectKey, key_of
+
+RESTORE, REVERT, DONE, SKIP, CONFLICT = "restore", "revert", "done", "skip", "conflict"
+
+
+@dataclass(frozen=True)
+class PastChange:
+    """A change to undo, with its objects.
+
+    Attributes:
+        before: the object before it.
+        after: the object after an update.
+        is_named: whether the user named it, and not only its namespace, definition or owner.
+        problem: why the objects are not known; they are empty then.
+    """
+
+    change: Change
+    before: Manifest = field(default_factory=dict)
+    after: Manifest = field(default_factory=dict)
+    has_status: bool = True
+    is_named: bool = True
+    problem: str = ""
+
+
+@dataclass(frozen=True)
+class Facts:
+    """The input of a plan.
+
+    Attributes:
+        changes: the changes to undo.
+        live: the objects that exist now in their places, and their namespaces and definitions.
+        missing: the namespaces and definitions that are known not to exist.
+        denied: the verbs that the user lacks, with the places.
+        latest: the latest recorded change of each updated object.
+    """
+
+    changes: Sequence[PastChange]
+    live: Mapping[ObjectKey, Manifest] = field(default_factory=dict)
+    missing: frozenset[ObjectKey] = frozenset()
+    denied: frozenset[tuple[str, ObjectKey]] = frozenset()
+    latest: Mapping[ObjectKey, Change] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Step:
+    """What happens to one object.
+
+    Attributes:
+        action: RESTORE, REVERT, DONE (undone already), SKIP or CONFLICT.
+        past: the newest of its changes that are undone.
+        note: the reason of a conflict or a skip, or a remark.
+        live: the current object.
+        wanted: the object to write.
+        managers: the `managedFields` that it gets back; empty: it keeps the current ones.
+    """
+
+    action: str
+    past: PastChange
+    note: str = ""
+    live: Manifest = field(default_factory=dict)
+    wanted: Manifest = field(default_factory=dict)
+    managers: Sequence[Manifest] = ()
+
+    @property
+    def key(self) -> ObjectKey:
+        """The place of the object."""
+        return key_of(self.past.change)
+
+
+def parents_of(change: Change) -> list[ObjectKey]:
+    """Return the namespace and the definition that an object needs."""
+    namespace = [ObjectKey(NAMESPACES, "", change.namespace)] if change.namespace else []
+    return namespace + ([ObjectKey(DEFINITIONS, "", change.resource)] if change.definition_uid else [])
+
+
+def plan(facts: Facts) -> list[Step]:
+    """Return one step for each object, in the order of the writes."""
+    by_key: dict[ObjectKey, list[PastChange]] = defaultdict(list)
+    for past in sorted(facts.changes, key=lambda each: -each.change.revision):
+        by_key[key_of(past.change)].append(past)
+    steps: dict[ObjectKey, Step] = {}
+    for key in sorted(by_key, key=lambda each: (restoration.rank(by_key[each][0].before), each)):
+        step = _step(by_key[key], facts)
+        if step.action in (RESTORE, REVERT) and (why := _why_blocked(step, facts, steps)):
+            step = Step(CONFLICT, step.past, why)
+        steps[key] = step
+    return list(steps.values())
+
+
+def _step(changes: Sequence[PastChange], facts: Facts) -> Step:
+    """Return the step for the changes of one place, which are ordered from the newest."""
+    newest = changes[0]
+    if problem := next((past.problem for past in changes if past.problem), ""):
+        return Step(CONFLICT, newest, problem)
+    if len({past.change.uid for past in changes}) > 1:
+        return Step(CONFLICT, newest, "the changes are of different objects with this name; undo one at a time")
+    live = facts.live.get(key_of(newest.change), {})
+    if newest.change.is_deletion:
+        return _restoration(newest, changes[1:], live)
+    if not live:
+        return Step(CONFLICT, newest, "it was deleted since; undo that first")
+    if not restoration.is_same(live, newest.change.uid):
+        return Step(CONFLICT, newest, "it was deleted since, and another object has its name")
+    now = content(live, has_status=newest.has_status)
+    wanted, conflicts = _without(changes, now)
+    latest = facts.latest.get(key_of(newest.change), newest.change)
+    is_latest = latest.number == newest.change.number
+    if conflicts:
+        hint = "" if is_latest else f"; the latest change is {latest.number}, by {latest.user}"
+        return Step(CONFLICT, newest, f"changed again since: {', '.join(conflicts)}{hint}")
+    if wanted == now:
+        return Step(DONE, newest, "it is as before the change")
+    managers = newest.before["metadata"].get("managedFields", ()) if is_latest and len(changes) == 1 else ()
+    return Step(REVERT, newest, "", live, wanted, managers)
+
+
+def _without(updates: Sequence[PastChange], manifest: Manifest) -> tuple[Manifest, list[str]]:
+    conflicts: list[str] = []
+    for past in updates:
+        before, after = (content(each, has_status=past.has_status) for each in (past.before, past.after))
+        manifest, found = reverse(before, after, manifest)
+        conflicts += found
+    return manifest, conflicts
+
+
+def _restoration(past: PastChange, updates: Sequence[PastChange], live: Manifest) -> Step:
+    key, deleted = key_of(past.change), past.before
+    managers = deleted["metadata"].get("managedFields", ())
+    if not past.is_named and restoration.is_made_again(key, deleted):
+        return Step(SKIP, past, "the cluster makes it again")
+    if why := restoration.why_impossible(key.resource, deleted):
+        return Step(CONFLICT if past.is_named else SKIP, past, why)
+    has_finished = restoration.has_finished(key.resource, deleted)
+    if has_finished and not past.is_named:
+        return Step(SKIP, past, f"it had finished; steer undo {past.change.number} runs it again")
+    if live and "deletionTimestamp" in live["metadata"]:
+        return Step(
+            CONFLICT, past, "it is still being deleted, which cannot be stopped; run this again when it is gone"
+        )
+    if live and restoration.is_same(live, past.change.uid):
+        return Step(DONE, past, "it was restored already", live, managers=managers)
+    if live and not (restoration.is_default_account(key) and restoration.is_blank(live)):
+        return Step(CONFLICT, past, "another object has its name now; delete that one first")
+    wanted, conflicts = _without(updates, restoration.restored(key.resource, deleted, has_status=past.has_status))
+    if conflicts:
+        return Step(CONFLICT, past, f"changed again before its deletion: {', '.join(conflicts)}")
+    return Step(RESTORE, past, "it had finished, and runs again" if has_finished else "", live, wanted, managers)
+
+
+def _why_blocked(step: Step, facts: Facts, earlier: Mapping[ObjectKey, Step]) -> str:
+    verb = "create" if step.action == RESTORE else "update"
+    if (verb, step.key) in facts.denied:
+        return f"you may not {verb} it"
+    for parent in parents_of(step.past.change) if step.action == RESTORE else ():
+        is_restored = parent in earlier and earlier[parent].action == RESTORE
+        if parent in facts.missing and not is_restored:
+            return f"{parent} is gone; steer undo {parent} brings it back"
+        if "deletionTimestamp" in facts.live.get(parent, {}).get("metadata", {}):
+            return f"{parent} is being deleted"
+    return ""
