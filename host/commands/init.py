@@ -77,7 +77,7 @@ def init(
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
     and restarts stopped services. steer reset undoes it. On a control plane, --node-grace-period, --log-level,
-    --log-export-url and --nfs change the running cluster; the other settings stay.
+    --log-export-url, --nfs and --history-size change the running cluster; the other settings stay.
     """
     from steersman.server import logs
 

@@ -21,6 +21,7 @@ PODS, PODS_IPV6 = "10.244.0.0/16", "fd00:244::/48"
 SERVICES, SERVICES_IPV6 = "10.96.0.0/16", "fd00:96::/112"
 NODE_GRACE_S = {False: 40.0, True: 200.0}
 """The default, by whether the cluster is patient."""
+HISTORY_MB = 64
 # The longest name of a CA is this one with "-store-ca", and has at most 64 characters.
 _CLUSTER_NAME = re.compile(r"[A-Za-z0-9](?:[-A-Za-z0-9._]{0,51}[A-Za-z0-9])?")
 
@@ -97,6 +98,12 @@ def _seconds(text: str) -> float:
 def _port(text: str) -> int:
     if not 0 <= int(text) <= 65535:
         raise ValueError(f"{text} is not a port, 0 to 65535")
+    return int(text)
+
+
+def _megabytes(text: str) -> int:
+    if int(text) < 0:
+        raise ValueError(f"{text} is not 0 or more megabytes")
     return int(text)
 
 
@@ -207,6 +214,16 @@ class ClusterSettings:
             is_changeable=True,
         ),
     )
+    history_mb: int = _setting(
+        HISTORY_MB,
+        Flag(
+            "history-size",
+            "Megabytes of changes and deletions that are kept for steer undo; 0: record none.",
+            "MB",
+            _megabytes,
+            is_changeable=True,
+        ),
+    )
     offline: bool = _setting(
         False,
         Flag(
@@ -291,6 +308,8 @@ class ClusterSettings:
             raise ValueError(f"{self.node_grace_s!r} is not a number of seconds")
         if not isinstance(self.log_export_url, str) or not self.log_export_url.isprintable():
             raise ValueError(f"{self.log_export_url!r} is not a URL")
+        if type(self.history_mb) is not int or self.history_mb < 0:
+            raise ValueError(f"{self.history_mb!r} is not a number of megabytes")
         if self.nfs != "" and str(Export.parse(str(self.nfs))) != self.nfs:
             raise ValueError(f"{self.nfs!r} is not an NFS export")
 

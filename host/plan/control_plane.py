@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from host.plan.cluster_settings import ClusterSettings
+from host.plan.cluster_settings import HISTORY_MB, ClusterSettings
 from host.plan.common_flags import (
     APISERVER_PORT,
     ELECTION,
@@ -80,7 +80,7 @@ def apiserver(control: ControlPlane) -> Program:
     address, pki, ca = control.address, control.pki, control.pki / "ca.crt"
     # Its own member of the store first, unless that may be a learner, which refuses requests.
     stores = sorted(control.members.values(), key=lambda each: (each == address) == control.is_joining)
-    store_client = pki / "apiserver-store-client.pem"
+    store_client, history_mb = pki / "apiserver-store-client.pem", control.settings.history_mb
     command = python(
         "apiserver",
         f"--bind-address={address}:{APISERVER_PORT}",
@@ -95,6 +95,7 @@ def apiserver(control: ControlPlane) -> Program:
         f"--etcd-cafile={pki / 'store-ca.crt'}",
         f"--etcd-certfile={store_client}",
         f"--etcd-keyfile={store_client}",
+        *([f"--history-size={history_mb}"] if history_mb != HISTORY_MB else []),
         *patience("apiserver", control.settings),
         *tls(pki / "apiserver.pem", ca),
     )

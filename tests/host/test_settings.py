@@ -19,6 +19,7 @@ from host.settings import MachineSettings, SettingsError
         {"pods": "10.244.0.0/16 --config=/tmp/x"},
         {"services": 168427520},
         {"name": "a\nb"},
+        {"history_mb": "1 --socket=/etc/x"},
         {"log_export_url": "http://a:1\n[program:x]"},
         {"nfs": "a:/b\n[program:x]"},
         {"nfs": "-o:/b"},
