@@ -53,6 +53,9 @@ def restored(resource: str, deleted: Manifest, *, has_status: bool) -> Manifest:
         annotations[UNDO_OF] = old["uid"]
     elif resource in (CLAIMS, "services"):
         manifest["spec"] = deleted["spec"]
+        if UNDO_OF in annotations_of(deleted):
+            # It still waited for earlier data, and must not get an empty volume.
+            annotations[UNDO_OF] = annotations_of(deleted)[UNDO_OF]
     elif resource == "pods" and _is_pinned(deleted):
         manifest["spec"]["nodeName"] = deleted["spec"]["nodeName"]
     return manifest

@@ -5,6 +5,8 @@ from __future__ import annotations
 import copy
 from typing import Any
 
+from steersman.rules.volumes.persistent_volumes import UNDO_OF
+
 Manifest = dict[str, Any]
 
 # An object follows those that its admission or its pods need. Unlisted kinds stand at "*".
@@ -40,7 +42,7 @@ _ORDER = (
     "MutatingWebhookConfiguration.admissionregistration.k8s.io",
 )
 _JOB_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
-_BINDING_ANNOTATIONS = ("pv.kubernetes.io/", "volume.kubernetes.io/", "steersman.io/data-missing-on")
+_BINDING_ANNOTATIONS = ("pv.kubernetes.io/", "volume.kubernetes.io/", "steersman.io/data-missing-on", UNDO_OF)
 _TOKEN_VOLUME = "kube-api-access-"
 
 
