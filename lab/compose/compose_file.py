@@ -27,7 +27,17 @@ STORES, APISERVERS, NODES = ("store1", "store2", "store3"), ("apiserver1", "apis
 PKI, HOME = Path("/etc/steersman"), Path("/var/lib/steersman")
 SUBNET, CONTAINERS, LOAD_BALANCERS = "172.30.0.0/24", "172.30.0.0/25", "172.30.0.128/25"
 SUBNET_IPV6, LOAD_BALANCERS_IPV6 = "fd00:30::/64", "fd00:30::1:0/112"
-SETTINGS = ("pods", "dual_stack", "proxy_mode", "etcd", "patient", "node_grace_s", "log_level", "log_export_url")
+SETTINGS = (
+    "pods",
+    "dual_stack",
+    "proxy_mode",
+    "etcd",
+    "patient",
+    "node_grace_s",
+    "log_level",
+    "log_export_url",
+    "history_mb",
+)
 # A container has an IP address only when it runs. IPv4 comes first.
 _OWN_ADDRESS = "$$(hostname -I | cut -d' ' -f1)"
 _BUILD = {
