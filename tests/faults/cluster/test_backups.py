@@ -15,7 +15,7 @@ import pytest
 from steersman import quantity
 
 from tests.e2e.cluster import World, command_of, processes_of_pod, world
-from tests.faults.cluster import test_database
+from tests.faults.cluster import database
 from tests.host.computers import computers
 from tests.support.backups import (
     LISTING,
@@ -83,7 +83,7 @@ def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machi
     directory.mkdir()
     with world(nodes=3) as made:
         start(made, directory, nodes=3)
-        test_database.start_database(made)
+        database.start_database(made)
         made.steer("apply", "-f", "-", stdin=WIKI)
         made.steer("rollout", "status", "deploy/wiki", "-n", "wiki", f"--timeout={WAIT_S}s")
         made.steer("exec", "deploy/wiki", "-n", "wiki", "--", "sh", "-c", "echo written >/www/index.html; sync")

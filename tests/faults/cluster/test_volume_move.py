@@ -16,7 +16,7 @@ from steersman.rules.volumes.volume_moves import STATUS
 
 from host.machine import Machine
 from tests.e2e.cluster import STEER, World, cut_power, world
-from tests.faults.cluster.test_database import node_of_database, start_database
+from tests.faults.cluster.database import node_of_database, start_database
 from tests.support.eventually import eventually_sync
 from tests.support.postgres import Writer, check_rows
 

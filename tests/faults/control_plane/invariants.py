@@ -12,6 +12,7 @@ from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.rules.conditions import FINISHED, has_condition, is_active, is_ready, is_terminating
 from steersman.rules.nodes.failover import is_replaceable
 
+from apiserver.storage.interface import KEY_ROOT
 from tests.faults.control_plane import node as events
 from tests.faults.control_plane.cluster import Cluster
 from tests.faults.control_plane.faults import FULL_STORE, POWER_CUT, Fault
@@ -121,6 +122,8 @@ class Invariants:
     def _stored(self, revision: int, changes) -> None:
         for change in changes:
             key = change.after.key.decode()
+            if not key.startswith(KEY_ROOT):  # the history, which is read and not watched
+                continue
             plural = key.split("/")[2]
             if self._cluster.store.is_settled and not key.startswith(CHANGING):
                 self.violate(f"{key} has changed, and no apiserver watches it: add its kind to CHANGING")
