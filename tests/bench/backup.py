@@ -17,7 +17,7 @@ from tests.bench.figures import Figure
 from tests.e2e.cluster import World, command_of, processes_of_pod, world
 from tests.support.backups import apply, start, start_pod, wait_for_cleanup
 
-ROUNDS, SIZES_MIB, FILE_MIB = 3, (128, 1024), 8
+ROUNDS, SIZES_MIB, FILE_MIB = 3, (128, 512), 8
 CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -37,7 +37,7 @@ class Round(NamedTuple):
 
 
 def run() -> list[Figure]:
-    """Measure with random data. Needs root, 3 GiB of disk and an idle machine."""
+    """Measure with random data. Needs root, 2 GiB of disk and an idle machine."""
     figures = []
     with world(nodes=1) as made:
         start(made, made.folder)
