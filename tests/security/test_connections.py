@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from grpcwire.http2 import frames
 from grpcwire.http2.frames import ErrorCode, frame
-from grpcwire.server import connection_limits
+from grpcwire.server import connection_limits, server_connection
 from grpcwire.server.connection_limits import ConnectionLimiter
 from grpcwire.server.server_connection import OPEN_REQUESTS_MAX, ServerConnection
 from steersman import auth_reviews
@@ -47,6 +47,31 @@ async def test_a_call_without_credentials_is_refused_before_its_body(served: Ser
     client.open(1, CREATE)
     assert b"grpc-status\x0216" in (await client.until(frames.HEADERS))[3]
     await client.close()
+
+
+async def test_a_stranger_that_keeps_sending_refused_calls_is_read_slowly(served: Served) -> None:
+    loop = asyncio.get_running_loop()
+    began = loop.time()
+    client = await stranger(served)
+    (other,) = connections(served)
+    block = client.block("/unknown.Service/Method")
+    calls = [frame(frames.HEADERS, END_HEADERS | END_STREAM, stream, block) for stream in range(1, 60_000, 2)]
+    client.send(b"".join(calls))
+    burst = server_connection.ANONYMOUS_BURST_BYTES
+    await eventually(lambda: other.last_stream // 2 * len(calls[0]) > burst)
+    await served.as_user("admin", "system:masters").nodes.list()
+    allowed = burst + (loop.time() - began + 1) * server_connection.ANONYMOUS_BYTES_PER_S
+    assert other.last_stream // 2 * len(calls[0]) < allowed
+    client.writer.transport.abort()
+
+
+async def test_connections_share_the_buffer_that_tls_reads_into(served: Served) -> None:
+    clients = [await stranger(served) for _ in range(2)]
+    await eventually(lambda: len(connections(served)) == 2)
+    first, second = (each.transport._ssl_protocol.get_buffer(-1).obj for each in connections(served))
+    assert first is second
+    for client in clients:
+        await client.close()
 
 
 async def test_messages_that_grow_are_not_decompressed_for_strangers(served: Served) -> None:

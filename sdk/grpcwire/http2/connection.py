@@ -42,7 +42,17 @@ class _ReadBuffer(threading.local):
         self.view = memoryview(bytearray(READ_BYTES))
 
 
-_read_buffer = _ReadBuffer()
+_read_buffer, _tls_buffer = _ReadBuffer(), _ReadBuffer()
+
+
+def share_tls_buffer(transport: asyncio.BaseTransport) -> None:
+    """Free the 256 KB into which asyncio's TLS layer reads for one connection, and let it use a common buffer.
+
+    The layer copies the bytes out at once. It has no setting for this; with another layer nothing is changed.
+    """
+    layer: Any = getattr(transport, "_ssl_protocol", None)
+    if isinstance(getattr(layer, "_ssl_buffer_view", None), memoryview) and layer.max_size <= READ_BYTES:
+        layer._ssl_buffer = layer._ssl_buffer_view = _tls_buffer.view[: layer.max_size]
 
 
 class _ClosedTransport(asyncio.Transport):

@@ -17,7 +17,8 @@ from grpcwire.server.server_connection import ServerConnection
 
 BACKLOG = 1024
 HANDSHAKE_S = 10.0
-ACCEPTED_AT_ONCE = 64
+# In one turn of the event loop. A TLS handshake takes several milliseconds, and all clients come back after a restart.
+ACCEPTED_AT_ONCE = 8
 ACCEPT_AGAIN_S = 1.0
 # Time for another process to accept a connection. More than a turn of its event loop usually takes.
 HAND_OVER_S = 0.005

@@ -382,7 +382,8 @@ class ServerCall(CallContext):
             return
         if not self._started:
             self._connection.push(self._initial_headers())
-        await self._connection.send(self.stream, self, data)
+        if data:
+            await self._connection.send(self.stream, self, data)
 
     async def _refuse(self) -> None:
         """Refuse a request that is not gRPC with an HTTP status."""

@@ -12,7 +12,7 @@ import grpc
 from typing_extensions import override
 
 from grpcwire.http2 import frames
-from grpcwire.http2.connection import Http2Connection
+from grpcwire.http2.connection import Http2Connection, share_tls_buffer
 from grpcwire.http2.frames import ErrorCode, H2ConnectionError, H2StreamError
 from grpcwire.http2.headers import MalformedHeaders, RequestHeaders
 from grpcwire.http2.state import BufferLimits, Stream
@@ -29,6 +29,11 @@ ANONYMOUS_LIMITS = BufferLimits(STREAM_WINDOW, connection_window=STREAM_WINDOW, 
 # Seconds between calls of a client without credentials, after the first few.
 ANONYMOUS_INTERVAL_S = 0.1
 ANONYMOUS_BURST = 16
+# Bytes that are read from such a client: at once, per second, and before that rate applies. Every frame costs CPU time,
+# even that of a call which is refused.
+ANONYMOUS_READ_BYTES, ANONYMOUS_BYTES_PER_S, ANONYMOUS_BURST_BYTES = 1024, 8 * 1024, 128 * 1024
+# The payload of DATA frames is not parsed, so that only this share of it counts.
+ANONYMOUS_DATA_SHARE = 1 / 16
 # Handlers of cancelled calls that still run. Beyond this the connection is closed (rapid reset attack).
 CANCELLED_HANDLERS_MAX = 10_000
 _UNAVAILABLE = int(grpc.StatusCode.UNAVAILABLE.value[0])
@@ -113,7 +118,8 @@ class ServerConnection(Http2Connection[ServerStream]):
         # Trusted connections have the full limits; on throttled ones calls are delayed.
         self._is_trusted = False
         self._is_throttled = True
-        self._next_call = 0.0
+        self._next_call = self._next_read = float("-inf")
+        self._resuming: asyncio.TimerHandle | None = None
         self._is_draining = False
         self._streams_max = min(ANONYMOUS_STREAMS, limits.streams)
 
@@ -121,6 +127,7 @@ class ServerConnection(Http2Connection[ServerStream]):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._connections.add(self)
         self.transport = transport
+        share_tls_buffer(transport)
         context = self.auth_context()
         memory = ANONYMOUS_LIMITS
         if not context or "x509_pem_cert" in context:
@@ -140,6 +147,7 @@ class ServerConnection(Http2Connection[ServerStream]):
     def identify(self, name: str) -> None:
         """Raise the limits: the client has authenticated with a call's metadata."""
         self._is_throttled = False
+        self._resume_reading()
         if not self._is_trusted and not self.closing and not self._is_draining:
             self.set_limits(self._trust(name))
             self.push(frames.settings({frames.MAX_CONCURRENT_STREAMS: self._streams_max}))
@@ -156,6 +164,29 @@ class ServerConnection(Http2Connection[ServerStream]):
         self._next_call = max(self._next_call, now - ANONYMOUS_BURST * ANONYMOUS_INTERVAL_S) + ANONYMOUS_INTERVAL_S
         if self._next_call > now:
             await asyncio.sleep(self._next_call - now)
+
+    @override
+    def get_buffer(self, sizehint: int) -> memoryview:
+        buffer = super().get_buffer(sizehint)
+        return buffer[:ANONYMOUS_READ_BYTES] if self._is_throttled and not self.is_authenticated else buffer
+
+    @override
+    def buffer_updated(self, nbytes: int) -> None:
+        super().buffer_updated(nbytes)
+        if self._is_throttled and not self.is_authenticated and not self.closing and self._resuming is None:
+            now = self.loop.time()
+            earliest = now - ANONYMOUS_BURST_BYTES / ANONYMOUS_BYTES_PER_S
+            self._next_read = max(self._next_read, earliest) + nbytes / ANONYMOUS_BYTES_PER_S
+            if self._next_read > now:
+                self.transport.pause_reading()
+                self._resuming = self.loop.call_at(self._next_read, self._resume_reading)
+
+    def _resume_reading(self) -> None:
+        if self._resuming is not None:
+            self._resuming.cancel()
+            self._resuming = None
+            if not self.closing:
+                self.transport.resume_reading()
 
     @override
     def connection_lost(self, exc: Exception | None) -> None:
@@ -224,6 +255,8 @@ class ServerConnection(Http2Connection[ServerStream]):
 
     @override
     def on_data(self, stream: int, payload: bytes, size: int, *, ended: bool) -> None:
+        if not self.is_authenticated:
+            self._next_read -= size * (1 - ANONYMOUS_DATA_SHARE) / ANONYMOUS_BYTES_PER_S
         call = self.calls.get(stream)
         if call is None or call.remote_ended:
             # Also frames that crossed our RST_STREAM. The client ignores the reply, for it knows the stream no more.
