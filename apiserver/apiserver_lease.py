@@ -132,7 +132,7 @@ class ApiserverLease:
         while True:
             self._changed.clear()
             try:
-                await self._write()
+                await self.renew()
                 await self._add_own_endpoint()
                 await self._remove_failed()
                 await self._remove_unleased()
@@ -171,26 +171,27 @@ class ApiserverLease:
             self._last_connected = heartbeats.nodes_in(Lease.FromString(self._last_written.data), heartbeats.CONNECTED)
         return node in self._last_connected
 
-    async def _write(self) -> None:
+    async def renew(self) -> None:
+        """Write the lease once."""
         now_s = boot_time(self._clock)
         for node in [node for node, since_s in self._lost.items() if now_s - since_s > FORGET_LOST_S]:
             del self._lost[node]
 
-        async def renew(lease: Lease) -> Lease:
+        async def renewed(lease: Lease) -> Lease:
             lease.spec.renew_time.CopyFrom(to_timestamp(self._clock.now()))
             lease.metadata.annotations[heartbeats.CONNECTED] = heartbeats.to_annotation(self._connected)
             lease.metadata.annotations[heartbeats.LOST] = heartbeats.to_annotation(self._lost)
             return lease
 
         try:
-            await self._leases.modify(_USER, heartbeats.NAMESPACE, self._name, renew, _OPTIONS)
+            await self._leases.modify(_USER, heartbeats.NAMESPACE, self._name, renewed, _OPTIONS)
         except errors.ObjectNotFound:
             lease = Lease()
             lease.metadata.name, lease.metadata.namespace = self._name, heartbeats.NAMESPACE
             lease.metadata.labels[heartbeats.IDENTITY_LABEL] = heartbeats.IDENTITY
             lease.spec.holder_identity = self._address or self._name
             lease.spec.lease_duration_seconds = int(self._expire_s)
-            await self._leases.create(_USER, await renew(lease), _OPTIONS)
+            await self._leases.create(_USER, await renewed(lease), _OPTIONS)
         self._renewed_at_s, self._is_store_full = now_s, False
 
     async def _add_own_endpoint(self) -> None:

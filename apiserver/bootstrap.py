@@ -49,6 +49,7 @@ from apiserver.rpc.pods.methods import NODES, PODS, pod_methods
 from apiserver.rpc.reviews import SERVICES as REVIEWS
 from apiserver.rpc.reviews import ReviewHandlers
 from apiserver.rpc.service_accounts import ServiceAccountHandlers
+from apiserver.rpc.start_gate import StartGate
 from apiserver.startup import authorization, rbac_reconcile, system_objects
 from apiserver.startup.admission import admission_plugins
 from apiserver.storage import compaction, encryption_config
@@ -65,6 +66,7 @@ log = structlog.get_logger(__name__)
 
 _SUFFIX_CHARACTERS = "bcdfghjklmnpqrstvwxz2456789"
 NAMESPACES = "steersman.core.v1.Namespaces"
+EVENTS, EVENTS_V1 = "steersman.core.v1.Events", "steersman.events.v1.Events"
 CERTIFICATES = "steersman.certificates.v1.CertificateSigningRequests"
 
 
@@ -139,7 +141,7 @@ class Apiserver:
         self._history = deps.history
         self._history.namespace_uid = partial(_namespace_uid, self.registries[NAMESPACES])
         self._history.count_dropped = self._server_metrics.history_dropped.inc
-        self._is_ready = asyncio.Event()
+        self._gate = StartGate()
         self._audit_file: RotatedFile | None = None
         self._audit_writer: BackgroundWriter | None = None
         pipeline = self._pipeline(Authenticator(authorizer, tokens), deps)
@@ -176,7 +178,7 @@ class Apiserver:
         flow_metrics = flowcontrol.FlowControlMetrics(self._metrics_registry)
         config = PipelineConfig(
             authenticator=authenticator,
-            is_ready=self._is_ready,
+            gate=self._gate,
             flow_control=FlowController(self._settings.seats, flow_metrics, clock.monotonic),
             audit=self._audit(self._settings.audit, deps.new_uid, clock, metrics),
             now=clock.now,
@@ -229,7 +231,7 @@ class Apiserver:
         self._metrics_server = self._serve_metrics()
         await self._server.start()
         for registry in self.registries.values():
-            self._tasks.append(asyncio.create_task(registry.cache.run(), name=f"cache {registry.resource}"))
+            self._tasks.append(asyncio.create_task(self._run_cache(registry), name=f"cache {registry.resource}"))
         if self._settings.compaction_interval_s:
             compacting = compaction.run(
                 self._storage,
@@ -244,7 +246,7 @@ class Apiserver:
             self._tasks.append(asyncio.create_task(encrypting, name="encryption"))
         self._tasks.append(asyncio.create_task(self._open_streams.run(), name="open streams"))
         self._tasks.append(asyncio.create_task(self._custom.run(), name="custom resources"))
-        recording = self._deletions.run(self.registries["steersman.core.v1.Events"].create)
+        recording = self._deletions.run(self.registries[EVENTS].create)
         self._tasks.append(asyncio.create_task(recording, name="deletion events"))
         self._tasks.append(asyncio.create_task(self._history.run(), name="history"))
         self._tasks.append(asyncio.create_task(self._renew_lease(), name="lease"))
@@ -270,13 +272,24 @@ class Apiserver:
             following = [_next_port(address) for address in addresses if not address.startswith("unix:")]
             self.token_ports = [self._server.listen(address, tls, require_client=False) for address in following]
 
+    async def _run_cache(self, registry: Registry) -> None:
+        """Run a cache. Large ones start late, so that they delay no heartbeat; the copy of Events only if needed."""
+        start = {PODS: self._gate.is_live, EVENTS: self._gate.is_ready, EVENTS_V1: registry.cache.is_wanted}
+        if registry.kind.service in start:
+            await start[registry.kind.service].wait()
+        await registry.cache.run()
+
     async def _renew_lease(self) -> None:
-        await self._is_ready.wait()
+        await self._gate.is_live.wait()
         await self._lease.run()
 
     async def _become_ready(self) -> None:
         for registry in list(self.registries.values()):
-            await registry.cache.ready()
+            if registry.kind.service not in (PODS, EVENTS, EVENTS_V1):
+                await registry.cache.ready()
+        if len(self.registries[NAMESPACES].cache):
+            # This is a restart, and nodes are waiting. They need none of the objects below.
+            await self._set_live()
         first_ip = str(ipaddress.ip_network(self._settings.ranges.cluster_cidrs[0])[1])
         while True:
             try:
@@ -298,18 +311,27 @@ class Apiserver:
                 )
                 break
             except errors.StorageFull as error:
-                if not self._is_ready.is_set():
+                if not self._gate.is_ready.is_set():
                     log.warning("cannot create system objects, serving reads meanwhile", error=str(error))
                     await self._set_ready()
                 await asyncio.sleep(1)
             except (errors.ApiserverError, Compacted) as error:
                 log.warning("cannot create system objects, retrying", error=str(error))
                 await asyncio.sleep(0.2)
-        if not self._is_ready.is_set():
+        if not self._gate.is_ready.is_set():
             await self._set_ready()
 
+    async def _set_live(self) -> None:
+        if not self._gate.is_live.is_set():
+            # Heartbeats are confirmed only under a current lease. `_renew_lease` retries, and logs the error.
+            with suppress(errors.ApiserverError):
+                await self._lease.renew()
+            self._gate.is_live.set()
+
     async def _set_ready(self) -> None:
-        self._is_ready.set()
+        await self._set_live()
+        await self.registries[PODS].cache.ready()
+        self._gate.open()
         await self._server.set_serving(True)
         log.info("serving", addresses=list(self._settings.addresses))
 
@@ -345,7 +367,7 @@ class Apiserver:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        if self._is_ready.is_set():
+        if self._gate.is_live.is_set():
             with suppress(TimeoutError):
                 async with asyncio.timeout(grace_s):
                     await self._lease.release()

@@ -52,6 +52,11 @@ LEVELS = (
 )
 
 
+def is_control_plane(user: User) -> bool:
+    """Return whether a user is the scheduler, the controllers or an administrator, of which there are only a few."""
+    return user.name in CONTROL_PLANE or MASTERS in user.groups
+
+
 def classify(user: User, attributes: Attributes) -> tuple[str, str]:
     """Return the priority level of a request, and its flow within the level."""
     if MASTERS in user.groups:
@@ -59,11 +64,8 @@ def classify(user: User, attributes: Attributes) -> tuple[str, str]:
     if user.node is not None:
         is_heartbeat = attributes.resource in ("leases", "nodes")
         return ("node-high" if is_heartbeat else "system"), user.name
-    is_control_plane = user.name in CONTROL_PLANE or SYSTEM_ACCOUNTS in user.groups
-    if is_control_plane and attributes.resource == "leases":
-        return "leader-election", user.name
-    if is_control_plane:
-        return "workload-high", user.name
+    if user.name in CONTROL_PLANE or SYSTEM_ACCOUNTS in user.groups:
+        return ("leader-election" if attributes.resource == "leases" else "workload-high"), user.name
     if user.name == "system:kube-proxy":
         return "system", user.name
     if ACCOUNTS in user.groups:
@@ -99,6 +101,10 @@ class _LevelQueue:
         self._level = level
         self._seats = seats
         self._metrics = metrics
+        # Finding the child of a metric takes longer than counting.
+        self._seats_gauge = metrics.seats.labels(level.name)
+        self._waiting_gauge = metrics.waiting.labels(level.name)
+        self._wait_histogram = metrics.wait_s.labels(level.name)
         self._used = 0
         # One flow cannot occupy all seats. Otherwise its slow requests would block the rest of the level.
         self._flow_seats = seats - seats // 4
@@ -124,7 +130,7 @@ class _LevelQueue:
         queue.append(request)
         # The flows ahead may wait only because they have reached their share.
         self._admit_next()
-        self._metrics.waiting.labels(self._level.name).inc()
+        self._waiting_gauge.inc()
         started = monotonic()
         try:
             async with asyncio.timeout(WAIT_MAX_S):
@@ -137,8 +143,8 @@ class _LevelQueue:
             self._abandon(flow, request)
             raise
         finally:
-            self._metrics.waiting.labels(self._level.name).dec()
-            self._metrics.wait_s.labels(self._level.name).observe(monotonic() - started)
+            self._waiting_gauge.dec()
+            self._wait_histogram.observe(monotonic() - started)
         return width
 
     def _abandon(self, flow: str, request: _QueuedRequest) -> None:
@@ -159,7 +165,7 @@ class _LevelQueue:
     def _take(self, flow: str, width: int) -> None:
         self._used += width
         self._used_by[flow] += width
-        self._metrics.seats.labels(self._level.name).set(self._used)
+        self._seats_gauge.set(self._used)
 
     def release(self, flow: str, width: int) -> None:
         """Free seats, and admit the next requests."""
@@ -167,7 +173,7 @@ class _LevelQueue:
         self._used_by[flow] -= width
         if not self._used_by[flow]:
             del self._used_by[flow]
-        self._metrics.seats.labels(self._level.name).set(self._used)
+        self._seats_gauge.set(self._used)
         self._admit_next()
 
     def _admit_next(self) -> None:

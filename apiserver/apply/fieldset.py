@@ -24,7 +24,7 @@ SELF = "."
 # Defaults of list keys. An applied element without the key would otherwise not match its stored element.
 KEY_DEFAULTS = {"protocol": "TCP"}
 # The objects of a workload have the same sets, so the conversions of small sets are cached.
-_CACHED_SETS, _CACHED_BYTES_MAX, _CACHED_FIELDS_MAX = 128, 4096, 160
+_CACHED_SETS, _CACHED_BYTES_MAX, _CACHED_FIELDS_MAX = 128, 16 * 1024, 512
 
 _compact = json.JSONEncoder(separators=(",", ":")).encode
 

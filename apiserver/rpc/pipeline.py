@@ -31,6 +31,7 @@ from apiserver.rpc.attributes import ApiMethod
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.errors import status_of
 from apiserver.rpc.open_streams import OpenStreams
+from apiserver.rpc.start_gate import StartGate
 
 log = structlog.get_logger(__name__)
 
@@ -40,10 +41,9 @@ Responses = AsyncIterator[object]
 StreamCall = Callable[[User, Any, HandlerContext], Responses]
 # A list takes one more seat for this many objects or bytes.
 OBJECTS_PER_SEAT, BYTES_PER_SEAT, SEATS_MAX = 500, 1024 * 1024, 10
-# Maximum time that a request waits for an apiserver that has just started.
-START_MAX_S = 5.0
 # Maximum time that a watch keeps its seat while it sends the present state.
 WATCH_SEAT_MAX_S = 0.5
+LEASES = "leases.coordination.k8s.io"
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class PipelineConfig:
 
     Attributes:
         authenticator: authenticates and authorizes callers.
-        is_ready: set when the apiserver knows the accounts and roles of the cluster.
+        gate: opens when the apiserver knows the accounts and roles of the cluster.
         flow_control: limits concurrent requests; None: no limit.
         audit: the audit log; None: there is none.
         now: returns the current time.
@@ -61,24 +61,12 @@ class PipelineConfig:
     """
 
     authenticator: Authenticator
-    is_ready: asyncio.Event
+    gate: StartGate
     flow_control: FlowController | None = None
     audit: AuditLog | None = None
     now: Callable[[], datetime] = datetime.now
     size: Callable[[str], tuple[int, int]] = lambda _: (0, 0)
     sleep: Callable[[float], Awaitable[object]] = asyncio.sleep
-
-    async def ready(self) -> None:
-        """Wait until callers can be authenticated and authorized: before, all of them would be refused.
-
-        Raises:
-            StorageUnavailable: it takes too long.
-        """
-        try:
-            async with asyncio.timeout(START_MAX_S):
-                await self.is_ready.wait()
-        except TimeoutError as error:
-            raise errors.StorageUnavailable("the apiserver has started, but has not read the store yet") from error
 
 
 class _RequestScope:
@@ -99,8 +87,10 @@ class _RequestScope:
     async def admit(self, request: object, *, needs_seat: bool = True) -> User:
         """Authenticate and authorize a request, and wait for its seat; return the user that it acts as."""
         config, context = self._config, self._context
-        if not config.is_ready.is_set():
-            await config.ready()
+        if self._method.verb == "watch":
+            await config.gate.wait_for_watch((context.peer(), self._method.resource))
+        elif not config.gate.is_ready.is_set():
+            await config.gate.wait(is_liveness=self._is_liveness())
         metadata = tuple(context.invocation_metadata() or ())
         self._caller = context.caller or await config.authenticator.authenticate(context.auth_context(), metadata)
         self._request = self._method.decode_request(request)
@@ -113,6 +103,11 @@ class _RequestScope:
         if config.flow_control is not None and needs_seat:
             self._release = await config.flow_control.acquire(user, self.attributes, self._width())
         return user
+
+    def _is_liveness(self) -> bool:
+        """Return whether this is a heartbeat or is about a lease, with a certificate. A token may depend on a pod."""
+        is_about_liveness = self._method.verb == "heartbeat" or self._method.resource == LEASES
+        return is_about_liveness and "x509_pem_cert" in self._context.auth_context()
 
     def release_seat(self, _context: object = None) -> None:
         """Release the seat, if the request still has one."""
@@ -180,8 +175,8 @@ class RequestPipeline:
         async def authenticate(context: HandlerContext) -> str:
             scope = _RequestScope(self._config, method, context)
             try:
-                if not self._config.is_ready.is_set():
-                    await self._config.ready()
+                if not self._config.gate.is_ready.is_set():
+                    await self._config.gate.wait()
                 metadata = tuple(context.invocation_metadata() or ())
                 context.caller = await self._config.authenticator.authenticate(context.auth_context(), metadata)
                 return context.caller.name

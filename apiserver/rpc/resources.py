@@ -22,6 +22,7 @@ from steersman.rules import selectors
 
 from apiserver import errors
 from apiserver.authn.user import User
+from apiserver.flowcontrol import is_control_plane
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import WriteResult
 from apiserver.rpc.context import HandlerContext
@@ -33,7 +34,7 @@ from apiserver.rpc.scale import ScaleHandlers, fields_of
 from apiserver.storage.interface import Compacted, Stored
 from apiserver.watchcache import encoding
 from apiserver.watchcache.cache import watch_messages
-from apiserver.watchcache.watcher import CacheEntry, WatchSelector
+from apiserver.watchcache.watcher import CacheEntry, WatchOptions, WatchSelector
 
 _ITEM_TAG = b"\x12"
 _METADATA_TAG = b"\x0a"
@@ -203,9 +204,9 @@ class ResourceHandlers:
             assert isinstance(status, grpc.Status)
             context.end_with_status(status)
 
-        stream = watch_messages(
-            self._registry.cache, selector, since=_revision(request.resource_version), on_failure=close
-        )
+        options = WatchOptions(request.bookmark_interval_seconds, is_control_plane(user), close)
+        since = _revision(request.resource_version)
+        stream = watch_messages(self._registry.cache, selector, since=since, options=options)
         try:
             async for waiting in stream:
                 yield Batch(waiting)

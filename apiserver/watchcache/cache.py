@@ -13,15 +13,18 @@ from steersman._base.retry import Backoff
 from apiserver import errors
 from apiserver.storage.interface import Compacted, Storage, StorageEvent, Stored
 from apiserver.watchcache import encoding
+from apiserver.watchcache.backfill import Backfill
+from apiserver.watchcache.fanout import WatcherSet
 from apiserver.watchcache.freshness import RevisionReader
 from apiserver.watchcache.history import EventHistory
 from apiserver.watchcache.indexer import Indexer
 from apiserver.watchcache.progress import REVISION_TIMEOUT_S, CacheProgress
 from apiserver.watchcache.watcher import (
+    DEFAULT_OPTIONS,
     CacheEntry,
     CacheEvent,
     CacheWatcher,
-    WatcherSet,
+    WatchOptions,
     WatchSelector,
     initial_messages,
 )
@@ -38,6 +41,8 @@ class WatchCache:
     """Follows one prefix of the store, and serves any number of watchers from memory.
 
     Attributes:
+        backfill: adds the changes from before the cache was filled.
+        is_wanted: set once a reader has waited for the cache, or would have used it.
         bytes_written: size of all versions of objects that were written since the cache runs.
     """
 
@@ -68,9 +73,10 @@ class WatchCache:
         self._progress = CacheProgress(freshness)
         self._indexer = Indexer(prefix, indexed_fields)
         self._history = EventHistory()
+        self.backfill = Backfill(self._history, storage, prefix, entry_of, freshness)
         self._watchers = WatcherSet(indexed_fields)
         self._observers: list[Observer] = []
-        self._ready = asyncio.Event()
+        self._ready, self.is_wanted = asyncio.Event(), asyncio.Event()
         self._undecodable: set[str] = set()
         self.bytes_written = 0
 
@@ -108,6 +114,7 @@ class WatchCache:
 
     async def ready(self) -> None:
         """Wait until the cache has been filled."""
+        self.is_wanted.set()
         await self._ready.wait()
 
     @property
@@ -127,6 +134,7 @@ class WatchCache:
 
     async def wait_for_revision(self, revision: int) -> bool:
         """Wait briefly until the cache has reached a revision, which another apiserver may have seen first."""
+        self.is_wanted.set()
         return await self._progress.wait_for(revision, REVISION_TIMEOUT_S)
 
     async def catch_up(self) -> bool:
@@ -135,6 +143,7 @@ class WatchCache:
         Returns:
             False if that cannot be determined in time. The caller must then read the store.
         """
+        self.is_wanted.set()
         return self._ready.is_set() and await self._progress.catch_up()
 
     # --- following the store ----------------------------------------------------------------------------------------
@@ -151,6 +160,7 @@ class WatchCache:
         backoff = Backoff(base_s=0.02, limit_s=0.5)
         async with asyncio.TaskGroup() as group:
             group.create_task(self._send_bookmarks())
+            group.create_task(self.backfill.run())
             while True:
                 try:
                     if not self._ready.is_set():
@@ -199,9 +209,12 @@ class WatchCache:
         if self._ready.is_set():
             self._record_differences(entries, revision)
         else:
-            for key, entry in entries.items():
+            for number, (key, entry) in enumerate(entries.items(), 1):
                 self._notify_observers(None, entry)
                 self._indexer.set(key, entry)
+                if not number % PAGE:
+                    await asyncio.sleep(0)
+            self.backfill.until = revision
         self._history.restart(revision)
         self._undecodable = undecodable
         self._ready.set()
@@ -244,8 +257,8 @@ class WatchCache:
             self.bytes_written += len(event.new.data)
         self._history.append(event)
         self._progress.revision = max(self.revision, event.revision)
-        for watcher in self._watchers.candidates(event):
-            watcher.notify(event)
+        for group in self._watchers.candidates(event):
+            group.notify(event)
         event.drop_messages()
 
     # --- watchers ---------------------------------------------------------------------------------------------------
@@ -256,12 +269,9 @@ class WatchCache:
         selector: WatchSelector,
         *,
         since: int | None,
-        on_failure: Callable[[errors.ApiserverError], None] = lambda _: None,
+        options: WatchOptions = DEFAULT_OPTIONS,
     ) -> Iterator[CacheWatcher]:
         """Watch from the present state (`since` None), or from after a revision.
-
-        `on_failure` is called when the watcher is closed, which its reader may not notice while it waits for the
-        client.
 
         Raises:
             RevisionCompacted: the history does not go back to the revision.
@@ -271,7 +281,7 @@ class WatchCache:
             backlog = initial_messages(self.select(selector), self.revision)
         else:
             backlog = self._history.messages_since(since, selector)
-        watcher = CacheWatcher(selector, backlog, on_failure=on_failure)
+        watcher = CacheWatcher(selector, backlog, options=options)
         self._watchers.add(watcher)
         try:
             yield watcher
@@ -286,7 +296,7 @@ class WatchCache:
     async def _send_bookmarks(self) -> None:
         while True:
             await self._sleep(BOOKMARK_S)
-            await self._watchers.push_to_all(encoding.bookmark(self.revision))
+            await self._watchers.send_bookmarks(lambda: encoding.bookmark(self.revision), BOOKMARK_S)
 
 
 async def watch_messages(
@@ -294,9 +304,11 @@ async def watch_messages(
     selector: WatchSelector,
     *,
     since: int | None,
-    on_failure: Callable[[errors.ApiserverError], None] = lambda _: None,
+    options: WatchOptions = DEFAULT_OPTIONS,
 ) -> AsyncIterator[list[bytes]]:
     """Yield the messages of one watch in batches; see `WatchCache.subscribe`.
+
+    A resumed watch may have nothing to send for long. Its first batch is empty, and shows that it has started.
 
     Raises:
         RevisionCompacted: the history does not go back to the revision.
@@ -306,6 +318,10 @@ async def watch_messages(
     if since is not None and since > cache.revision and not await cache.wait_for_revision(since):
         # No apiserver has seen this revision: it is from before a restore, or invented.
         raise errors.RevisionCompacted(since, cache.revision)
-    with cache.subscribe(selector, since=since, on_failure=on_failure) as watcher:
+    if since is not None:
+        await cache.backfill.reach(since)
+    with cache.subscribe(selector, since=since, options=options) as watcher:
+        if since is not None:
+            yield []
         while True:
             yield await watcher.next_batch()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator
+from itertools import takewhile
 
 from apiserver import errors
 from apiserver.watchcache.watcher import CacheEvent, WatchSelector
@@ -43,7 +44,15 @@ class EventHistory:
         """
         if revision < self.oldest:
             raise errors.RevisionCompacted(revision, self.oldest)
-        return _messages([event for event in self._events if event.revision > revision], selector)
+        newer = [*takewhile(lambda event: event.revision > revision, reversed(self._events))]
+        return _messages(reversed(newer), selector)
+
+    def prepend(self, revision: int, earlier: Iterable[CacheEvent]) -> None:
+        """Add the changes between a revision and `oldest`, as far as the limits allow."""
+        events = [*earlier, *self._events]
+        self.restart(revision)
+        for event in events:
+            self.append(event)
 
     def restart(self, revision: int) -> None:
         """Drop all changes; the history begins at a revision."""

@@ -17,7 +17,6 @@ from apiserver.watchcache import encoding
 QUEUE_MAX, QUEUE_BYTES_MAX = 4096, 16 * 1024 * 1024
 # Queued messages are sent in batches of about this size.
 BATCH_BYTES = 256 * 1024
-PUSHES_PER_PAUSE = 50
 
 
 class CacheEntry(NamedTuple):
@@ -118,6 +117,25 @@ def initial_messages(entries: Iterable[tuple[str, CacheEntry]], revision: int) -
     yield encoding.bookmark(revision, initial_state_end=True)
 
 
+@dataclass(frozen=True, slots=True)
+class WatchOptions:
+    """How a watch is served.
+
+    Attributes:
+        bookmark_interval_s: minimum time between bookmarks.
+        is_urgent: send every change at once, however many watchers have the same selector.
+        on_failure: called at once when the watcher is closed, which its reader may not notice while it waits for the
+            client.
+    """
+
+    bookmark_interval_s: float = 0
+    is_urgent: bool = False
+    on_failure: Callable[[errors.ApiserverError], None] = lambda _: None
+
+
+DEFAULT_OPTIONS = WatchOptions()
+
+
 class CacheWatcher:
     """The queue of one watch. A watcher that falls too far behind is closed, so its memory is bounded."""
 
@@ -127,7 +145,7 @@ class CacheWatcher:
         backlog: Iterable[bytes] = (),
         *,
         limit: int = QUEUE_MAX,
-        on_failure: Callable[[errors.ApiserverError], None] = lambda _: None,
+        options: WatchOptions = DEFAULT_OPTIONS,
     ) -> None:
         """Create a watcher.
 
@@ -135,25 +153,31 @@ class CacheWatcher:
             selector: selects the objects.
             backlog: messages that come before all others; read lazily.
             limit: number of queued messages at which the watcher is closed.
-            on_failure: called at once when the watcher is closed.
+            options: how it is served.
         """
         self.selector = selector
+        self.options = options
         self._limit = limit
         self._backlog = iter(backlog)
         self._queue: deque[bytes] = deque()
         self._queued_bytes = 0
         self._wake = asyncio.Event()
         self._failure: errors.ApiserverError | None = None
-        self._on_failure = on_failure
+        self._since_bookmark_s = 0.0
 
-    def notify(self, event: CacheEvent) -> None:
-        """Queue a change if it concerns the watcher."""
-        message = event.message_for(self.selector)
-        if message is not None:
-            self.push(message)
+    def is_bookmark_due(self, elapsed_s: float) -> bool:
+        """Count the time since the last call; return whether the watcher gets a bookmark now."""
+        self._since_bookmark_s += elapsed_s
+        if self._since_bookmark_s < self.options.bookmark_interval_s:
+            return False
+        self._since_bookmark_s = 0.0
+        return True
 
-    def push(self, message: bytes) -> None:
-        """Queue a message; close the watcher if its queue is full."""
+    def push(self, message: bytes, *, wake: bool = True) -> None:
+        """Queue a message; close the watcher if its queue is full.
+
+        With `wake=False` the reader sleeps on until `wake()`, or until a whole batch is queued.
+        """
         if self._failure is not None:
             return
         self._queued_bytes += len(message)
@@ -163,13 +187,18 @@ class CacheWatcher:
             self.fail(errors.SlowWatcher(self._limit))
             return
         self._queue.append(message)
+        if wake or self._queued_bytes >= BATCH_BYTES or len(self._queue) >= self._limit // 4:
+            self._wake.set()
+
+    def wake(self) -> None:
+        """Let the reader take the queued messages."""
         self._wake.set()
 
     def fail(self, error: errors.ApiserverError) -> None:
         """Close the watcher with an error, which `next_batch` raises after the queued messages."""
         self._failure = error
         self._wake.set()
-        self._on_failure(error)
+        self.options.on_failure(error)
 
     async def next_batch(self) -> list[bytes]:
         """Wait for messages; return at least one.
@@ -194,75 +223,3 @@ class CacheWatcher:
             size += len(batch[-1])
             self._queued_bytes -= len(batch[-1])
         return batch
-
-
-class WatcherSet:
-    """The watchers of one kind.
-
-    A watcher that selects one name, one value of an indexed field or one namespace is only looked at when such an
-    object changes. Nodes watch their own pods, and each ConfigMap and Secret of these by name.
-    """
-
-    def __init__(self, indexed_fields: tuple[str, ...]) -> None:
-        self._indexed_fields = indexed_fields
-        self._unindexed: set[CacheWatcher] = set()
-        self._indexed: dict[tuple[str, ...], set[CacheWatcher]] = {}
-
-    def __len__(self) -> int:
-        return len(self._unindexed) + sum(map(len, self._indexed.values()))
-
-    def __iter__(self) -> Iterator[CacheWatcher]:
-        yield from self._unindexed
-        for watchers in self._indexed.values():
-            yield from watchers
-
-    def _index_of(self, watcher: CacheWatcher) -> tuple[str, ...] | None:
-        selector = watcher.selector
-        if selector.only_name:
-            return "metadata.name", selector.namespace, selector.only_name
-        for name in self._indexed_fields:
-            value = selector.fields.exact(name)
-            if value is not None:
-                return name, value
-        return ("metadata.namespace", selector.namespace) if selector.namespace else None
-
-    def add(self, watcher: CacheWatcher) -> None:
-        """Add a watcher."""
-        index = self._index_of(watcher)
-        watchers = self._unindexed if index is None else self._indexed.setdefault(index, set())
-        watchers.add(watcher)
-
-    def remove(self, watcher: CacheWatcher) -> None:
-        """Remove a watcher."""
-        index = self._index_of(watcher)
-        if index is None:
-            self._unindexed.remove(watcher)
-            return
-        watchers = self._indexed[index]
-        watchers.remove(watcher)
-        if not watchers:
-            del self._indexed[index]
-
-    async def push_to_all(self, message: bytes) -> None:
-        """Queue a message for every watcher."""
-        for index, watcher in enumerate([*self]):
-            watcher.push(message)
-            if index % PUSHES_PER_PAUSE == PUSHES_PER_PAUSE - 1:
-                # Each message wakes a call. Thousands at once would block the event loop.
-                await asyncio.sleep(0)
-
-    def candidates(self, event: CacheEvent) -> set[CacheWatcher]:
-        """Return the watchers that a change may concern."""
-        if not self._indexed:
-            return self._unindexed
-        found = set(self._unindexed)
-        for entry in (event.old, event.new):
-            if entry is not None:
-                for index in (
-                    ("metadata.name", entry.namespace, entry.name),
-                    ("metadata.name", "", entry.name),
-                    ("metadata.namespace", entry.namespace),
-                    *((name, entry.fields.get(name, "")) for name in self._indexed_fields),
-                ):
-                    found.update(self._indexed.get(index, ()))
-        return found

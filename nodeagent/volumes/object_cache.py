@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import TypeVar
 
 from google.protobuf.message import Message
 from steersman.certificates.v1.cluster_trust_bundle_pb2 import ClusterTrustBundle
@@ -14,6 +15,7 @@ from steersman.controller.informer import Informer, Key
 from steersman.core.v1.config_map_pb2 import ConfigMap
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.secret_pb2 import Secret
+from steersman.resource import ResourceClient
 
 from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.volume_files import (
@@ -27,6 +29,9 @@ from nodeagent.volumes.certificate_manager import CertificateManager
 from nodeagent.volumes.token_manager import TokenManager
 
 SYNC_TIMEOUT_S = 10.0
+# A node has about two of these watches for each pod, so they ask for a bookmark only every minute. Keepalive pings and
+# heartbeats notice a broken connection.
+SILENCE_MAX_S = 360.0
 
 Reference = tuple[str, str, str]
 """Kind, namespace and name."""
@@ -34,6 +39,7 @@ Reference = tuple[str, str, str]
 TRUST_BUNDLES: Reference = ("ClusterTrustBundle", "", "")
 """All of them, since pods select them by signer and labels."""
 
+_M = TypeVar("_M", ConfigMap, Secret)
 _Followable = Informer[ConfigMap] | Informer[Secret] | Informer[ClusterTrustBundle]
 
 
@@ -91,16 +97,21 @@ class ObjectCache:
                 del self._followed[reference]
         self._needs[uid] = wanted
 
+    def _informer_of(self, client: ResourceClient[_M], namespace: str, name: str) -> Informer[_M]:
+        selector = f"metadata.name={name}"
+        return Informer(
+            client, namespace=namespace, field_selector=selector, clock=self._clock, silence_max_s=SILENCE_MAX_S
+        )
+
     def _start(self, reference: Reference) -> _Followed:
         kind, namespace, name = reference
-        selector = f"metadata.name={name}"
         informer: _Followable
         if reference == TRUST_BUNDLES:
             informer = Informer(self._api.clustertrustbundles, clock=self._clock)
         elif kind == "ConfigMap":
-            informer = Informer(self._api.configmaps, namespace=namespace, field_selector=selector, clock=self._clock)
+            informer = self._informer_of(self._api.configmaps, namespace, name)
         else:
-            informer = Informer(self._api.secrets, namespace=namespace, field_selector=selector, clock=self._clock)
+            informer = self._informer_of(self._api.secrets, namespace, name)
 
         def changed(_old: Message | None, _new: Message | None) -> None:
             followed = self._followed.get(reference)

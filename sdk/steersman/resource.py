@@ -49,8 +49,10 @@ if TYPE_CHECKING:
 
 M = TypeVar("M", bound=Message)
 
-# Time without a message after which a watch counts as broken. The apiserver sends a bookmark at least every 10 s.
+# Time without a message after which a watch counts as broken.
 WATCH_SILENCE_MAX_S = 30.0
+# A watch asks for this many bookmarks in that time, and for at least one per minute.
+_BOOKMARKS_PER_SILENCE, _BOOKMARK_INTERVAL_MAX_S = 6, 60
 RESTARTABLE = ("Deployment", "StatefulSet", "DaemonSet")
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 # Attempts of `modify` before it raises the conflict.
@@ -144,7 +146,7 @@ class ResourceClient(Generic[M]):
         """Yield the current objects (unless resuming from a `resource_version`), a bookmark, then every change.
 
         Ends only with an error. `steersman.controller.informer` recovers from errors. With `wait_for_ready`, the watch
-        waits for an apiserver that does not run, and raises no error.
+        waits for an apiserver that does not run, and raises no error. A longer `silence_max_s` makes bookmarks rarer.
 
         Raises:
             Expired: the revision to resume from has been compacted.
@@ -157,6 +159,7 @@ class ResourceClient(Generic[M]):
             label_selector=selector_text(label_selector),
             field_selector=selector_text(field_selector),
             resource_version=resource_version,
+            bookmark_interval_seconds=int(min(silence_max_s / _BOOKMARKS_PER_SILENCE, _BOOKMARK_INTERVAL_MAX_S)),
         )
         method = self._method("Watch", WatchRequest, self.kind.watch_event, streaming=True)
         call = method(request, metadata=self.api.metadata, wait_for_ready=wait_for_ready)

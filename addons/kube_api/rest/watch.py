@@ -87,7 +87,9 @@ async def _stay_empty(call: Call, form: Representation, response: web.StreamResp
 
 async def _relay(call: Call, form: Representation, cache: EventCache, response: web.StreamResponse) -> None:
     since = "" if call.flag("sendInitialEvents") else reads.revision(call)
-    request = WatchRequest(**reads.selection(call), name=call.target.name, resource_version=since)
+    request = WatchRequest(
+        **reads.selection(call), name=call.target.name, resource_version=since, bookmark_interval_seconds=0
+    )
     with call.server_stream("Watch", request) as events:
         # Kubernetes reports an expired version as an event, on which informers list again.
         with suppress(errors.Expired):

@@ -23,7 +23,7 @@ from steersman._client.object_list import ObjectList
 from steersman.clock import Clock, current_clock
 from steersman.kinds import Kind
 from steersman.meta.v1.requests_pb2 import BOOKMARK, DELETED
-from steersman.resource import ResourceClient, WatchEvent
+from steersman.resource import WATCH_SILENCE_MAX_S, ResourceClient, WatchEvent
 
 M = TypeVar("M", bound=Message)
 Handler = Callable[[M | None, M | None], None]
@@ -177,8 +177,10 @@ class Informer(Generic[M]):
         label_selector: str = "",
         field_selector: str = "",
         clock: Clock | None = None,
+        silence_max_s: float = WATCH_SILENCE_MAX_S,
     ) -> None:
         self._client = client
+        self._silence_max_s = silence_max_s
         self._namespace = namespace
         self._label_selector = label_selector
         self._field_selector = field_selector
@@ -260,6 +262,7 @@ class Informer(Generic[M]):
                     label_selector=self._label_selector,
                     field_selector=self._field_selector,
                     resource_version=self.resource_version,
+                    silence_max_s=self._silence_max_s,
                     # The first failure is logged. The next watch begins as soon as the apiserver runs.
                     wait_for_ready=has_failed,
                 )
