@@ -29,7 +29,7 @@ from steersman.meta.v1.requests_pb2 import GetRequest
 from tests.bench import scheduler_end_to_end
 from tests.bench.figures import Figure
 from tests.bench.http2_load import NUMBER, Call, Identity, LoadFailed, build, grpc_call, send
-from tests.bench.processes import cpu_s
+from tests.bench.processes import cpu_s, pss_mb
 from tests.bench.scheduler import HOST, node, template
 from tests.scheduler.control_plane import ControlPlane
 from tests.support.kubernetes import KubernetesPlane
@@ -233,11 +233,7 @@ def _cpu_s(server: Server) -> float:
 
 
 def _memory_mb(server: Server) -> float:
-    total = 0
-    for process in server.processes:
-        lines = Path(f"/proc/{process.pid}/smaps_rollup").read_text().splitlines()
-        total += next(int(line.split()[1]) for line in lines if line.startswith("Pss:"))
-    return total / 1024
+    return sum(pss_mb(process.pid) for process in server.processes)
 
 
 def _bound_per_second(server: Kubernetes) -> float:

@@ -1,4 +1,4 @@
-"""CPU time of the processes that a benchmark measures."""
+"""CPU time and memory of the processes that a benchmark measures."""
 
 from __future__ import annotations
 
@@ -15,8 +15,19 @@ IDLE_SHARE = 0.125
 
 def cpu_s(process: subprocess.Popen[bytes]) -> float:
     """Return the CPU time of a process in seconds."""
-    fields = Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
+    return cpu_s_of(process.pid)
+
+
+def cpu_s_of(pid: int) -> float:
+    """Return the CPU time of the process with an ID in seconds."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def pss_mb(pid: int) -> float:
+    """Return the memory of a process, with its share of what it has in common with others."""
+    lines = Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith("Pss:")) / 1024
 
 
 async def wait_until_idle(processes: Sequence[subprocess.Popen[bytes]]) -> None:
