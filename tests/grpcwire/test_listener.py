@@ -6,6 +6,7 @@ import asyncio
 import os
 import socket
 import ssl
+from asyncio import sslproto
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -26,9 +27,13 @@ async def _who(_request: bytes, context: object) -> bytes:
     return b"nobody" if identity is None else f"{identity.user} {','.join(identity.groups)}".encode()
 
 
+async def _count(requests: AsyncIterator[bytes], _context: object) -> bytes:
+    return b"%d" % len([request async for request in requests])
+
+
 def _server() -> GrpcServer:
-    handler = grpc.method_handlers_generic_handler(SERVICE, {"Who": grpc.unary_unary_rpc_method_handler(_who)})
-    return GrpcServer([handler], services=[])
+    methods = {"Who": grpc.unary_unary_rpc_method_handler(_who), "Count": grpc.stream_unary_rpc_method_handler(_count)}
+    return GrpcServer([grpc.method_handlers_generic_handler(SERVICE, methods)], services=[])
 
 
 class Site:
@@ -68,6 +73,16 @@ async def site(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterator[
     await server.start()
     yield made
     await server.stop(0)
+
+
+@pytest.mark.parametrize("site", [False], indirect=True)
+async def test_reading_does_not_pause_for_an_upload_without_a_certificate(site: Site, monkeypatch) -> None:
+    pauses = []
+    monkeypatch.setattr(sslproto._SSLProtocolTransport, "pause_reading", lambda transport: pauses.append(transport))
+    credentials = grpc.ssl_channel_credentials(site.authority.pem())
+    async with grpc.aio.secure_channel(f"localhost:{site.port}", credentials) as channel:
+        assert await channel.stream_unary(f"/{SERVICE}/Count")(iter([bytes(16_000)] * 200), timeout=60) == b"200"
+    assert not pauses
 
 
 async def test_a_certificate_names_the_caller(site: Site) -> None:

@@ -32,7 +32,7 @@ ANONYMOUS_BURST = 16
 # Bytes that are read from such a client: at once, per second, and before that rate applies. Every frame costs CPU time,
 # even that of a call which is refused.
 ANONYMOUS_READ_BYTES, ANONYMOUS_BYTES_PER_S, ANONYMOUS_BURST_BYTES = 1024, 8 * 1024, 128 * 1024
-# The payload of DATA frames is not parsed, so that only this share of it counts.
+# Share that counts of the payload of DATA frames for calls that have ended. Flow control limits that of open calls.
 ANONYMOUS_DATA_SHARE = 1 / 16
 # Handlers of cancelled calls that still run. Beyond this the connection is closed (rapid reset attack).
 CANCELLED_HANDLERS_MAX = 10_000
@@ -255,9 +255,10 @@ class ServerConnection(Http2Connection[ServerStream]):
 
     @override
     def on_data(self, stream: int, payload: bytes, size: int, *, ended: bool) -> None:
-        if not self.is_authenticated:
-            self._next_read -= size * (1 - ANONYMOUS_DATA_SHARE) / ANONYMOUS_BYTES_PER_S
         call = self.calls.get(stream)
+        if not self.is_authenticated:
+            share = ANONYMOUS_DATA_SHARE if call is None else 0
+            self._next_read -= size * (1 - share) / ANONYMOUS_BYTES_PER_S
         if call is None or call.remote_ended:
             # Also frames that crossed our RST_STREAM. The client ignores the reply, for it knows the stream no more.
             raise H2StreamError(stream, ErrorCode.STREAM_CLOSED)
