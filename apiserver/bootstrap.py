@@ -274,9 +274,10 @@ class Apiserver:
 
     async def _run_cache(self, registry: Registry) -> None:
         """Run a cache. Large ones start late, so that they delay no heartbeat; the copy of Events only if needed."""
-        start = {PODS: self._gate.is_live, EVENTS: self._gate.is_ready, EVENTS_V1: registry.cache.is_wanted}
-        if registry.kind.service in start:
-            await start[registry.kind.service].wait()
+        if registry.kind.service == PODS:
+            await self._gate.is_live.wait()
+        elif registry.kind.service in (EVENTS, EVENTS_V1):
+            await registry.cache.is_wanted.wait()
         await registry.cache.run()
 
     async def _renew_lease(self) -> None:
@@ -332,6 +333,8 @@ class Apiserver:
         await self._set_live()
         await self.registries[PODS].cache.ready()
         self._gate.open()
+        # Compaction counts the bytes that this cache sees.
+        self.registries[EVENTS].cache.is_wanted.set()
         await self._server.set_serving(True)
         log.info("serving", addresses=list(self._settings.addresses))
 

@@ -152,6 +152,15 @@ async def test_a_binding_gives_parameters_to_a_policy(served: Served, api: Api) 
     assert "its parameters, v1 ConfigMap 'limits' in namespace 'default', do not exist" in await eventually(reason)
 
 
+async def test_parameters_that_are_not_read_yet_do_not_count_as_absent(served: Served, api: Api) -> None:
+    policy = decoded(REPLICAS, paramKind={"apiVersion": "events.k8s.io/v1", "kind": "Event"})
+    await enforce(served, api, policy, decoded(BINDING, paramRef={"name": "a", "parameterNotFoundAction": "Allow"}))
+    with pytest.raises(errors.Forbidden, match="has not read its parameters"):
+        await api.deployments.create(deployment())
+    await eventually(lambda: served.apiserver.registries["steersman.events.v1.Events"].cache.is_ready)
+    await api.deployments.create(deployment())
+
+
 async def test_warnings_and_audit_annotations_do_not_reject(served: Served, api: Api) -> None:
     annotations = [{"key": "replicas", "valueExpression": "'there are ' + string(object.spec.replicas)"}]
     await enforce(

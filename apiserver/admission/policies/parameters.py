@@ -35,7 +35,7 @@ def find(
         request: the request.
 
     Raises:
-        ParametersMissing: there are none, and the binding does not allow that.
+        ParametersMissing: there are none, and the binding does not allow that; or they are not read yet.
     """
     if wanted is None:
         return [None]
@@ -47,6 +47,9 @@ def find(
         registry = registries[kind.service]
     except (kinds.UnknownKindError, KeyError):
         raise ParametersMissing(f"the kind of its parameters, {shown}, does not exist") from None
+    if not registry.cache.is_ready:
+        registry.cache.is_wanted.set()
+        raise ParametersMissing(f"the apiserver has not read its parameters of the kind {shown} yet; retry")
     namespace = reference.namespace
     if kind.namespaced and not namespace:
         namespace = request.namespace
