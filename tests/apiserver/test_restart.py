@@ -1,4 +1,4 @@
-"""What clients find when an apiserver starts on the store of a running cluster."""
+"""Watches and heartbeats when an apiserver starts on the store of a running cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a change costs for each watcher: it is matched only if it may concern it, and large groups get batches."""
+"""A change is matched only against the watchers that it may concern, and large groups get batches."""
 
 import asyncio
 
