@@ -24,7 +24,7 @@ async def run(place: Environment) -> AsyncIterator[None]:
         node_channel=node_channels(place.identity("controllers", "system:kube-controller-manager")),
     )
     async with connect(place.context("system:kube-controller-manager")) as api:
-        manager = Manager(api, NAME, clock=place.clock)
+        manager = Manager(api, NAME, clock=place.clock, keeps_managed_fields=False)
         control(manager, settings)
         async with manager:
             yield

@@ -12,9 +12,11 @@ from steersman import errors
 from steersman.client import ADDED, BOOKMARK, DELETED, MODIFIED, WatchEvent
 from steersman.controller.controller import Controller, Result, TerminalError
 from steersman.controller.informer import Informer, Key
+from steersman.controller.manager import Manager
 from steersman.controller.workqueue import WorkQueue
 from steersman.core.v1 import ConfigMap
 from steersman.kinds import by_name
+from steersman.testing import control_plane
 
 from tests.support.eventually import eventually
 
@@ -306,3 +308,29 @@ async def test_reconciles_that_never_wait_let_other_tasks_run() -> None:
     assert len(controller.queue) > 900
     running.cancel()
     await asyncio.wait([running])
+
+
+async def test_a_manager_can_drop_managed_fields_and_an_update_keeps_the_stored_ones() -> None:
+    async with control_plane("apiserver") as plane:
+        made = ConfigMap(metadata={"name": "it", "namespace": "default"}, data={"a": "1"})
+        await plane.api.configmaps.apply(made, field_manager="first")
+        manager = Manager(plane.api, "second", keeps_managed_fields=False)
+        informer = manager.informer(ConfigMap)
+        async with manager:
+            cached = informer.get(Key("default", "it"))
+        assert (cached.data, len(cached.metadata.managed_fields)) == ({"a": "1"}, 0)
+        cached.data["b"] = "2"
+        stored = await plane.api.configmaps.update(cached, field_manager="second")
+        assert {each.manager for each in stored.metadata.managed_fields} == {"first", "second"}
+
+
+async def test_handlers_get_a_new_object_whole_and_the_cache_keeps_a_part() -> None:
+    script = Script([event(ADDED, "a", 1), mark(1, end=True), event(MODIFIED, "a", 2)])
+    informer = Informer(script, cached_part=lambda whole: ConfigMap(metadata=whole.metadata))
+    changes = []
+    informer.on_change(lambda old, new: changes.append((old and dict(old.data), dict(new.data))))
+    running = asyncio.create_task(informer.run())
+    await eventually(lambda: len(changes) == 2)
+    running.cancel()
+    assert changes == [(None, {"v": "1"}), ({}, {"v": "2"})]
+    assert [dict(each.data) for each in informer.list()] == [{}]

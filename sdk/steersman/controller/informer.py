@@ -53,6 +53,15 @@ def _copy(obj: M) -> M:
     return made
 
 
+def without_managed_fields(obj: M) -> M:
+    """Remove the `managedFields` of an object and return a copy, as the `cached_part` of an informer.
+
+    They are half of a typical pod. An update without them keeps the stored ones.
+    """
+    obj.metadata.ClearField("managed_fields")  # type: ignore[attr-defined]
+    return _copy(obj)
+
+
 class MutationDetector:
     """Finds cached objects that a caller of `Informer.shared` changed. It copies each object, so only tests use it."""
 
@@ -167,6 +176,7 @@ class Informer(Generic[M]):
 
     Attributes:
         shared: the cached objects without copies, for callers that read thousands.
+        heard_at_s: `Clock.monotonic()` at the last event or bookmark.
     """
 
     def __init__(
@@ -178,8 +188,23 @@ class Informer(Generic[M]):
         field_selector: str = "",
         clock: Clock | None = None,
         silence_max_s: float = WATCH_SILENCE_MAX_S,
+        cached_part: Callable[[M], M] | None = None,
     ) -> None:
+        """Create an informer; `run` fills it.
+
+        Args:
+            client: the client of the kind.
+            namespace: only objects in this namespace; empty: all namespaces.
+            label_selector: only objects that match this label selector.
+            field_selector: only objects that match this field selector.
+            clock: the clock; None: that of the event loop.
+            silence_max_s: time without a message after which the watch is opened again.
+            cached_part: returns a new message with the fields that the cache keeps, among them name, namespace and
+                resource version; None: all fields. Handlers get a new object whole, and an old one from the cache.
+        """
         self._client = client
+        self._cached_part = cached_part or _copy
+        self.heard_at_s = float("-inf")
         self._silence_max_s = silence_max_s
         self._namespace = namespace
         self._label_selector = label_selector
@@ -270,6 +295,7 @@ class Informer(Generic[M]):
                     async for event in events:
                         backoff.reset()
                         has_failed = False
+                        self.heard_at_s = self._clock.monotonic()
                         self._take(event)
             except errors.Expired:
                 log.info("watch expired, listing again", kind=self._client.kind.kind)
@@ -314,12 +340,11 @@ class Informer(Generic[M]):
             self.resource_version = event.resource_version
 
     def _change(self, key: Key, new: M | None, last: M | None = None) -> None:
-        # Handlers and index functions get a copy, because they may modify it.
-        given = _copy(new) if new is not None else None
-        old = self.shared.replace(key, new, given)
+        # Handlers and index functions may modify the object. The cache gets the copy, which takes less memory.
+        old = self.shared.replace(key, self._cached_part(new) if new is not None else None, new)
         if old is None and new is None:
             return
         # A DELETED event has a newer version than the cache.
         before = last if new is None and last is not None else old
         for handler in self._handlers:
-            handler(before, given)
+            handler(before, new)

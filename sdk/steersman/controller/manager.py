@@ -30,7 +30,7 @@ from steersman.client import Api
 from steersman.clock import Clock, current_clock
 from steersman.controller.controller import Controller, ReconcileMetrics
 from steersman.controller.event_recorder import EventRecorder
-from steersman.controller.informer import Informer, Key, key_of
+from steersman.controller.informer import Informer, Key, key_of, without_managed_fields
 from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.controller.owners import owned, owner_of
 from steersman.controller.reconciler import Decorator, of_key
@@ -64,6 +64,7 @@ class Manager:
         clock: Clock | None = None,
         registry: CollectorRegistry | None = None,
         leader_election: LeaderElection | None = None,
+        keeps_managed_fields: bool = True,
     ) -> None:
         """Create a manager; `start()` starts it.
 
@@ -73,7 +74,9 @@ class Manager:
             clock: the clock; None: that of the event loop.
             registry: registry of the metrics.
             leader_election: the election among several replicas; None: run without one.
+            keeps_managed_fields: False: informers drop `metadata.managedFields`, which saves about half of the memory.
         """
+        self._cached_part = None if keeps_managed_fields else without_managed_fields
         self.api = api
         self.name = name
         self.clock = clock or current_clock()
@@ -132,6 +135,7 @@ class Manager:
                 label_selector=label_selector,
                 field_selector=field_selector,
                 clock=self.clock,
+                cached_part=self._cached_part,
             )
         return found
 

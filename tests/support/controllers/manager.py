@@ -38,7 +38,7 @@ async def run_controllers(served: Served, nfs: Export | None = None, **node: flo
     )
     api = served.as_user("system:kube-controller-manager")
     api.wait_for_server = True
-    manager = Manager(api, NAME)
+    manager = Manager(api, NAME, keeps_managed_fields=False)
     control(manager, settings)
     async with manager:
         yield served.as_user("admin", "system:masters")
