@@ -10,7 +10,8 @@ from google.protobuf.message import Message
 from steersman.apps.v1 import ReplicaSet
 from steersman.client import Api
 from steersman.clock import Clock
-from steersman.controller.informer import Informer, key_of
+from steersman.controller.informer import Informer, without_managed_fields
+from steersman.core.v1 import Pod
 from steersman.rules import selectors
 from steersman.rules.selectors import SelectorError
 
@@ -20,6 +21,15 @@ if TYPE_CHECKING:
     from steersman.resource import ResourceClient
 
 T = TypeVar("T", bound=Message)
+
+
+def _identity_of(pod: Pod) -> Pod:
+    """Return the fields that the handler needs of a deleted pod. The scheduler's state has the rest."""
+    kept, metadata = Pod(), pod.metadata
+    for name in ("namespace", "name", "uid", "resource_version"):
+        setattr(kept.metadata, name, getattr(metadata, name))
+    kept.spec.node_name = pod.spec.node_name
+    return kept
 
 
 class EventHandlers:
@@ -43,7 +53,7 @@ class EventHandlers:
         self._events = events
         self._informers: list[Informer[Any]] = []
         self._watch(api.nodes, events.node_changed)
-        self._watch(api.pods, events.pod_changed)
+        self._watch(api.pods, events.pod_changed, _identity_of)
         self._watch(api.namespaces, events.namespace_changed)
         self.claims = self._watch(api.persistentvolumeclaims, events.claim_changed)
         self._watch(api.persistentvolumes, events.volume_changed)
@@ -58,20 +68,23 @@ class EventHandlers:
             (api.replicasets, self._replicaset_changed),
             (api.poddisruptionbudgets, events.budget_changed),
         ):
-            informer: Informer[Any] = Informer(resource, clock=clock)
+            informer: Informer[Any] = Informer(resource, clock=clock, cached_part=without_managed_fields)
             informer.on_change(handler)
             self._informers.append(informer)
 
-    def _watch(self, resource: ResourceClient[T], handler: Callable[[T | None, T | None, float], None]) -> Informer[T]:
+    def _watch(
+        self,
+        resource: ResourceClient[T],
+        handler: Callable[[T | None, T | None, float], None],
+        cached_part: Callable[[T], T] = without_managed_fields,
+    ) -> Informer[T]:
         """Add an informer whose events wake the scheduling loop."""
 
         def handle(old: T | None, new: T | None) -> None:
-            # The handlers keep the objects and change none, so the informer's copy would double the memory.
-            shared = informer.shared.get(key_of(new)) if new is not None else None
-            handler(old, shared, self._clock.monotonic())
+            handler(old, new, self._clock.monotonic())
             self._wake()
 
-        informer: Informer[T] = Informer(resource, clock=self._clock)
+        informer: Informer[T] = Informer(resource, clock=self._clock, cached_part=cached_part)
         informer.on_change(handle)
         self._informers.append(informer)
         return informer
