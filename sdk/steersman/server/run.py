@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import os
 import signal
 import sys
@@ -33,6 +32,7 @@ def run(
 
     from steersman._base.formats import UnsupportedFormat
     from steersman._base.transport import UnknownTransportError
+    from steersman.server import collector
     from steersman.server.tls import TLSFileError
 
     async def supervise() -> None:
@@ -44,11 +44,7 @@ def run(
             except NotImplementedError:
                 # The event loops of Windows.
                 signal.signal(signum, lambda _signal, _frame: loop.call_soon_threadsafe(stop.set))
-        # Imported modules live as long as the process: exclude them from garbage collection.
-        gc.collect()
-        gc.freeze()
-        # Requests leave no cycles behind, so that the collector finds nothing in the young objects of concurrent ones.
-        gc.set_threshold(10_000, 10, 10)
+        collector.configure()
         await main(stop)
 
     try:
