@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 from steersman.messages import codec
+from steersman.messages.memo import by_content
 
 from apiserver.apply import fieldset
 from apiserver.apply.fieldset import Field, FieldSet
@@ -22,6 +23,9 @@ from apiserver.apply.schema import ATOMIC, Form, Json, Schema
 # A message, one of its maps, lists or scalars, or the same in JSON form.
 Value: TypeAlias = Any
 Parts: TypeAlias = dict[str, tuple[Value, Schema]]
+
+# Lists with large elements that many objects have.
+_SHARED_LISTS = frozenset({"f:containers", "f:initContainers", "f:volumes"})
 
 
 @dataclass
@@ -55,8 +59,15 @@ def _collect(value: Value, schema: Schema, path: Field, found: set[Field]) -> No
     for key, (inner, inner_schema) in (parts or {}).items():
         if inner_schema is ATOMIC:
             found.add((*path, key))
+        elif path and path[-1] in _SHARED_LISTS and isinstance(inner, Message):
+            found |= _fields_of_shared(inner, inner_schema, (*path, key))
         else:
             _collect(inner, inner_schema, (*path, key), found)
+
+
+@by_content
+def _fields_of_shared(element: Message, schema: Schema, path: Field) -> FieldSet:
+    return fields_of(element, schema, path)
 
 
 def _compare(old: Value, new: Value, schema: Schema, path: Field, found: Difference) -> None:

@@ -13,6 +13,7 @@ from google.protobuf.wrappers_pb2 import StringValue
 from steersman import quantity
 from steersman.errors import FieldViolation
 from steersman.messages.codec import is_inline, is_map, value_of_map
+from steersman.messages.memo import by_content
 
 if TYPE_CHECKING:
     from google.protobuf.message import Message
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
     from steersman.messages.types import Quantity
 
 QUANTITY = StringValue.DESCRIPTOR.full_name
+# Lists with large elements that many objects have.
+_SHARED_LISTS = frozenset({"containers", "init_containers"})
 
 
 class _Holds(Enum):
@@ -102,6 +105,11 @@ def canonicalize(message: Message) -> QuantityCheck:
     return outcome
 
 
+@by_content
+def _is_canonical(message: Message) -> bool:
+    return canonicalize(message) == QuantityCheck()
+
+
 _Place = tuple[Any, str, int | str | None] | None
 """The path of a value: the parent's path, the field, and the index or key. Converted to text only for violations."""
 
@@ -113,7 +121,8 @@ def _walk(message: Message, place: _Place, outcome: QuantityCheck) -> None:
                 _walk(getattr(message, name), (place, shown, None), outcome)
         elif holds is _Holds.LIST:
             for index, each in enumerate(getattr(message, name)):
-                _walk(each, (place, shown, index), outcome)
+                if name not in _SHARED_LISTS or not _is_canonical(each):
+                    _walk(each, (place, shown, index), outcome)
         elif holds is _Holds.QUANTITIES:
             for key, value in getattr(message, name).items():
                 _rewrite(value, (place, shown, key), outcome)

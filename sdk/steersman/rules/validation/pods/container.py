@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.errors import FieldViolation
+from steersman.messages.memo import by_content
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import one_of
 from steersman.rules.validation.names import is_local_path, show, violation
@@ -27,6 +28,16 @@ EXIT_CODES_MAX = 255
 HostPorts = set[tuple[str, str, int]]
 
 
+class _PodFacts(NamedTuple):
+    """The fields of a pod on which the validity of a container depends."""
+
+    volumes: frozenset[str]
+    resource_claims: frozenset[str]
+    restart_policy: str
+    host_users: bool
+    grace_s: int
+
+
 def containers(field: str, spec: PodSpec, volumes: set[str]) -> list[FieldViolation]:
     """Return the violations in the containers of a pod's spec; `volumes` are the names of the pod's volumes."""
     found: list[FieldViolation] = []
@@ -34,6 +45,13 @@ def containers(field: str, spec: PodSpec, volumes: set[str]) -> list[FieldViolat
         found += violation(f"{field}.containers", "required: at least one container")
     seen: set[str] = set()
     host_ports: HostPorts = set()
+    pod = _PodFacts(
+        volumes=frozenset(volumes),
+        resource_claims=frozenset(each.name for each in spec.resource_claims),
+        restart_policy=spec.restart_policy,
+        host_users=spec.host_users or not spec.HasField("host_users"),
+        grace_s=spec.termination_grace_period_seconds,
+    )
     groups: Sequence[tuple[str, Sequence[ContainerLike]]] = (
         ("initContainers", spec.init_containers),
         ("containers", spec.containers),
@@ -48,7 +66,10 @@ def containers(field: str, spec: PodSpec, volumes: set[str]) -> list[FieldViolat
             seen.add(container.name)
             # Init containers run one by one, so they may share port numbers.
             taken = host_ports if group == "containers" else set()
-            found += _container(here, container, spec, volumes, taken)
+            if _is_valid(container, pod):
+                found += _ports(f"{here}.ports", container.ports, taken)
+            else:
+                found += _container(here, container, pod, taken)
             if group == "initContainers":
                 found += _init(here, container)
     return found
@@ -68,9 +89,12 @@ def _init(field: str, container: ContainerLike) -> list[FieldViolation]:
     return found
 
 
-def _container(
-    field: str, container: ContainerLike, spec: PodSpec, volumes: set[str], host_ports: HostPorts
-) -> list[FieldViolation]:
+@by_content
+def _is_valid(container: ContainerLike, pod: _PodFacts) -> bool:
+    return not _container("", container, pod, set())
+
+
+def _container(field: str, container: ContainerLike, pod: _PodFacts, host_ports: HostPorts) -> list[FieldViolation]:
     found = [] if container.image else violation(f"{field}.image", "required")
     found += one_of(f"{field}.imagePullPolicy", container.image_pull_policy, PULL_POLICIES)
     found += one_of(
@@ -79,14 +103,13 @@ def _container(
     found += _ports(f"{field}.ports", container.ports, host_ports)
     found += environment(field, container)
     found += resources.requirements(f"{field}.resources", container.resources)
-    found += resources.claims(f"{field}.resources", container.resources, {each.name for each in spec.resource_claims})
-    found += _resize(f"{field}.resizePolicy", container.resize_policy, spec.restart_policy)
+    found += resources.claims(f"{field}.resources", container.resources, set(pod.resource_claims))
+    found += _resize(f"{field}.resizePolicy", container.resize_policy, pod.restart_policy)
     found += _restart(field, container)
-    found += _mounts(field, container, volumes)
-    found += _devices(field, container, volumes)
-    host_users = spec.host_users or not spec.HasField("host_users")
-    found += security.of_container(f"{field}.securityContext", container.security_context, host_users=host_users)
-    return found + probes(field, container, spec.termination_grace_period_seconds)
+    found += _mounts(field, container, set(pod.volumes))
+    found += _devices(field, container, set(pod.volumes))
+    found += security.of_container(f"{field}.securityContext", container.security_context, host_users=pod.host_users)
+    return found + probes(field, container, pod.grace_s)
 
 
 def _ports(field: str, ports: Sequence[ContainerPort], host_ports: HostPorts) -> list[FieldViolation]:
