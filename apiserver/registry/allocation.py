@@ -19,6 +19,7 @@ from component_base.api_object import ApiObject
 
 PREFIX = "/registry/ranges/"
 CLUSTER_IPS, NODE_PORTS = "clusterips", "nodeports"
+GUESSES = 4
 
 
 def allocation_key(range_name: str, value: str) -> str:
@@ -57,11 +58,13 @@ class Allocator:
             if value:
                 self._check(request.range, value)
             else:
-                if request.range not in taken:
-                    page = await self._storage.list(f"{PREFIX}{request.range}/")
-                    taken[request.range] = {item.key.rpartition("/")[2] for item in page.items}
-                value = self._free(request, taken[request.range])
-                taken[request.range].add(value)
+                value = await self._guess_free_address(request) if request.range == CLUSTER_IPS else ""
+                if not value:
+                    if request.range not in taken:
+                        page = await self._storage.list(f"{PREFIX}{request.range}/")
+                        taken[request.range] = {item.key.rpartition("/")[2] for item in page.items}
+                    value = self._free(request, taken[request.range])
+                    taken[request.range].add(value)
                 request.put(obj, value)
             reservation = CreateKey(allocation_key(request.range, value), owner.encode())
             if reservation not in reservations:
@@ -81,19 +84,30 @@ class Allocator:
             span = f"{self._ports.start} to {self._ports.stop - 1}"
             raise errors.BadRequest("spec.ports[].nodePort", f"{value} is not in the range {span}")
 
+    async def _guess_free_address(self, request: AllocationRequest) -> str:
+        """Return a free address without reading all reservations; empty if the range is nearly full."""
+        for _ in range(GUESSES):
+            candidate = self._random_address(request)
+            if await self._storage.get(allocation_key(CLUSTER_IPS, candidate)) is None:
+                return candidate
+        return ""
+
+    def _random_address(self, request: AllocationRequest) -> str:
+        network = self._networks[request.family]
+        low = _static_band(network.num_addresses, share=16, size_max=256)
+        return str(network[self._source.randrange(max(1, low), network.num_addresses - 1)])
+
     def _free(self, request: AllocationRequest, taken: set[str]) -> str:
         if request.range == NODE_PORTS:
             free_ports = [port for port in self._ports if str(port) not in taken]
             first = self._ports.start + _static_band(len(self._ports), share=32, size_max=128)
             return self._pick([str(port) for port in [p for p in free_ports if p >= first] or free_ports], "node port")
         network = self._networks[request.family]
-        count = network.num_addresses
-        low = _static_band(count, share=16, size_max=256)
         for _ in range(64):
-            candidate = str(network[self._source.randrange(max(1, low), count - 1)])
+            candidate = self._random_address(request)
             if candidate not in taken:
                 return candidate
-        free = (str(network[index]) for index in range(1, count - 1))
+        free = (str(network[index]) for index in range(1, network.num_addresses - 1))
         return self._pick([address for address in free if address not in taken], "cluster IP")
 
     def _pick(self, free: list[str], what: str) -> str:
