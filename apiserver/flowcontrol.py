@@ -187,15 +187,18 @@ class _LevelQueue:
 
     def _next_flow(self) -> str | None:
         """Return the first flow below its share, if there are enough seats for its next request."""
-        for flow in list(self._flows):
-            queue = self._flows[flow]
+        found, abandoned = None, []
+        for flow, queue in self._flows.items():
             while queue and queue[0].admitted.done():
                 queue.popleft()
             if not queue:
-                del self._flows[flow]
+                abandoned.append(flow)
             elif not self._exceeds_share(flow, queue[0].width):
-                return flow if self._used + queue[0].width <= self._seats else None
-        return None
+                found = flow if self._used + queue[0].width <= self._seats else None
+                break
+        for flow in abandoned:
+            del self._flows[flow]
+        return found
 
 
 class FlowController:

@@ -15,7 +15,7 @@ class Attributes(NamedTuple):
         subresource: such as "status"; empty: the object itself.
         namespace: the namespace; empty: all namespaces, or a cluster-scoped kind.
         name: name of the object; empty: all objects, or a name that is not known yet.
-        node: the node whose pods, or requests for their certificates, are selected; empty: there is no such selection.
+        node: the node whose pods are selected, or their certificate requests, ConfigMaps or Secrets; empty: none.
         path: the path of a non-resource request.
     """
 

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
+from contextlib import contextmanager
 from sys import intern
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from steersman.core.v1 import Volume
+from steersman.messages.memo import by_content
 
 if TYPE_CHECKING:
-    from steersman.core.v1 import Container, EphemeralContainerCommon, Pod, VolumeSource
+    from steersman.core.v1 import Container, EphemeralContainerCommon, Pod, Volume, VolumeSource
 
 CONFIG_MAP, SECRET, CLAIM, ACCOUNT = "configmaps", "secrets", "persistentvolumeclaims", "serviceaccounts"
-
-REMEMBERED_BYTES_MAX = 1024
 
 Reference = tuple[str, str]
 """Plural of the kind, and name in the pod's namespace."""
@@ -44,7 +42,10 @@ def references_of(pod: Pod) -> PodReferences:
     spec = pod.spec
     # There are many pods of each node and account.
     node, account = intern(spec.node_name), intern(spec.service_account_name)
-    needs = frozenset(_needs(pod)) if node and pod.status.phase not in ("Succeeded", "Failed") else _NOTHING
+    needs = _NOTHING
+    if node and pod.status.phase not in ("Succeeded", "Failed"):
+        # The name of a pull secret may be empty, and as a selector that would mean all Secrets.
+        needs = frozenset(each for each in _needs(pod) if each[1])
     return PodReferences(pod.metadata.uid, node, account, needs)
 
 
@@ -64,15 +65,9 @@ def _needs(pod: Pod) -> Iterator[Reference]:
         yield from _of_container(ephemeral.ephemeral_container_common)
 
 
-def _of_volume(volume: Volume) -> Iterable[Reference]:
-    """Return the references of a volume. Most pods have the same one: that of their token."""
-    data = volume.SerializeToString()
-    return _of_serialized(data) if len(data) <= REMEMBERED_BYTES_MAX else _of_source(volume.volume_source)
-
-
-@lru_cache(maxsize=1024)
-def _of_serialized(volume: bytes) -> tuple[Reference, ...]:
-    return tuple(_of_source(Volume.FromString(volume).volume_source))
+@by_content
+def _of_volume(volume: Volume) -> tuple[Reference, ...]:
+    return tuple(_of_source(volume.volume_source))
 
 
 def _of_source(source: VolumeSource) -> Iterator[Reference]:
@@ -98,7 +93,12 @@ def _of_source(source: VolumeSource) -> Iterator[Reference]:
                 yield SECRET, value.secret_name
 
 
-def _of_container(container: Container | EphemeralContainerCommon) -> Iterator[Reference]:
+@by_content
+def _of_container(container: Container | EphemeralContainerCommon) -> tuple[Reference, ...]:
+    return tuple(_of_environment(container))
+
+
+def _of_environment(container: Container | EphemeralContainerCommon) -> Iterator[Reference]:
     for each in container.env_from:
         if each.HasField("config_map_ref"):
             yield CONFIG_MAP, each.config_map_ref.local_object_reference.name
@@ -112,11 +112,22 @@ def _of_container(container: Container | EphemeralContainerCommon) -> Iterator[R
             yield SECRET, source.secret_key_ref.local_object_reference.name
 
 
+class NeedsFollower(Protocol):
+    """Follows the objects of a kind that the pods on a node refer to."""
+
+    def add(self, namespace: str, name: str) -> None:
+        """Handle a new reference to an object, which need not be its first."""
+
+    def remove(self, namespace: str, name: str) -> None:
+        """Handle the end of the last reference to an object."""
+
+
 class NodeGraph:
     """The graph, updated by the watch caches of pods, volumes and attachments."""
 
     def __init__(self) -> None:
         self._needs: dict[str, Counter[tuple[str, str, str]]] = {}
+        self._followers: dict[tuple[str, str], list[NeedsFollower]] = {}
         self._nodes: dict[str, dict[str, str]] = {}
         self._claims: dict[str, tuple[str, str]] = {}
         # Secrets of storage drivers by the volumes that refer to them, and the reverse.
@@ -136,16 +147,43 @@ class NodeGraph:
                 del self._nodes[namespace]
         if old is not None and new is not None and (old.node, old.needs) == (new.node, new.needs):
             return
-        if old is not None and old.needs:
-            counter = self._needs[old.node]
-            for kind, needed in old.needs:
-                counter[(kind, namespace, needed)] -= 1
-                if not counter[(kind, namespace, needed)]:
-                    del counter[(kind, namespace, needed)]
-            if not counter:
-                del self._needs[old.node]
-        if new is not None and new.needs:
-            self._needs.setdefault(new.node, Counter()).update((kind, namespace, needed) for kind, needed in new.needs)
+        # Add first, so that an object that both versions need stays needed.
+        if new is not None:
+            self._count(namespace, new, +1)
+        if old is not None:
+            self._count(namespace, old, -1)
+
+    def _count(self, namespace: str, pod: PodReferences, change: int) -> None:
+        if not pod.needs:
+            return
+        counter = self._needs.setdefault(pod.node, Counter())
+        for kind, name in pod.needs:
+            count = counter[kind, namespace, name] = counter[kind, namespace, name] + change
+            for follower in self._followers.get((pod.node, kind), ()):
+                if not count:
+                    follower.remove(namespace, name)
+                elif change > 0:
+                    follower.add(namespace, name)
+            if not count:
+                del counter[kind, namespace, name]
+        if not counter:
+            del self._needs[pod.node]
+
+    def needed_by(self, node: str, kind: str) -> list[tuple[str, str]]:
+        """Return namespace and name of the objects of a kind that the pods on a node refer to."""
+        return [(namespace, name) for of, namespace, name in self._needs.get(node, ()) if of == kind]
+
+    @contextmanager
+    def following(self, node: str, kind: str, follower: NeedsFollower) -> Iterator[None]:
+        """Report the changes of `needed_by(node, kind)` while the block runs."""
+        followers = self._followers.setdefault((node, kind), [])
+        followers.append(follower)
+        try:
+            yield
+        finally:
+            followers.remove(follower)
+            if not followers:
+                del self._followers[node, kind]
 
     def volume_changed(self, name: str, claim: tuple[str, str] | None, secrets: Iterable[tuple[str, str]] = ()) -> None:
         """Update a PersistentVolume.

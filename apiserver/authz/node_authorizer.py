@@ -69,6 +69,9 @@ def authorize_node(node: str, attributes: Attributes, graph: NodeGraph) -> bool:
         return False
     if attributes.resource == POD_CERTIFICATES and verb in ("list", "watch"):
         return attributes.node == node
+    if resource in (("", CONFIG_MAP), ("", SECRET)) and verb == "watch" and attributes.node == node:
+        # This watch sends only the objects that the node needs.
+        return not attributes.namespace and not attributes.name
     if resource in _NEEDED:
         # A list or watch of a single named object equals a get.
         return (

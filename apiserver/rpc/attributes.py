@@ -12,6 +12,7 @@ from google.protobuf.message import DecodeError, Message
 from google.protobuf.message_factory import GetMessageClass
 from steersman import kinds
 from steersman.kinds import Kind
+from steersman.rules.nodes import used_objects
 
 from apiserver import errors
 from apiserver.authz.attributes import Attributes
@@ -120,6 +121,8 @@ class ApiMethod:
             name = name or _exact(request.field_selector, "metadata.name")
             if self._qualified in _SELECTED_BY_NODE:
                 node = _exact(request.field_selector, "spec.nodeName")
+            elif self._qualified in used_objects.RESOURCES and common.verb == "watch":
+                node = used_objects.node_of(request.field_selector)
         if common.verb == "create" and not subresource:
             # As in Kubernetes, where the URL of a create has no name: rules cannot restrict creates by name.
             name = ""

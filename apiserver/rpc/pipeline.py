@@ -248,6 +248,8 @@ class RequestPipeline:
                     response = await first_response
                     if response is not None:
                         yield response
+                        # The future would keep the first response for as long as the stream is open.
+                        first_response = None
                         async for response in responses:
                             yield response
                 code = "OK"

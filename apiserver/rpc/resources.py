@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
+from contextlib import closing
 from typing import Any
 
 import grpc
@@ -19,6 +20,7 @@ from steersman.meta.v1.requests_pb2 import (
     WatchRequest,
 )
 from steersman.rules import selectors
+from steersman.rules.nodes import used_objects
 
 from apiserver import errors
 from apiserver.authn.user import User
@@ -34,6 +36,7 @@ from apiserver.rpc.scale import ScaleHandlers, fields_of
 from apiserver.storage.interface import Compacted, Stored
 from apiserver.watchcache import encoding
 from apiserver.watchcache.cache import watch_messages
+from apiserver.watchcache.object_set import ObjectSetWatch
 from apiserver.watchcache.watcher import CacheEntry, WatchOptions, WatchSelector
 
 _ITEM_TAG = b"\x12"
@@ -196,7 +199,6 @@ class ResourceHandlers:
 
     async def watch(self, user: User, request: WatchRequest, context: HandlerContext) -> AsyncIterator[Batch]:
         """Watch."""
-        selector = self._selector(request.namespace, request.name, request.label_selector, request.field_selector)
 
         def close(error: errors.ApiserverError) -> None:
             # The handler waits for a client that does not read, and would not notice the error.
@@ -206,12 +208,30 @@ class ResourceHandlers:
 
         options = WatchOptions(request.bookmark_interval_seconds, is_control_plane(user), close)
         since = _revision(request.resource_version)
-        stream = watch_messages(self._registry.cache, selector, since=since, options=options)
+        if self._registry.resource in used_objects.RESOURCES and (node := used_objects.node_of(request.field_selector)):
+            stream = self._watch_used_by(node, request, options)
+        else:
+            selector = self._selector(request.namespace, request.name, request.label_selector, request.field_selector)
+            stream = watch_messages(self._registry.cache, selector, since=since, options=options)
         try:
             async for waiting in stream:
                 yield Batch(waiting)
         finally:
             await stream.aclose()  # type: ignore[attr-defined]
+
+    async def _watch_used_by(
+        self, node: str, request: WatchRequest, options: WatchOptions
+    ) -> AsyncIterator[list[bytes]]:
+        """Yield the messages about the objects that the pods on a node refer to."""
+        # Another field selector could name an object, which is all that the caller was authorized for.
+        if request.namespace or request.name or request.label_selector or request.resource_version or "," in node:
+            raise errors.BadRequest("field_selector", "usedByNode takes no other selector and no resource_version")
+        cache, graph, resource = self._registry.cache, self._pipeline.authorizer.graph, self._registry.resource
+        await cache.ready()
+        watch = ObjectSetWatch(cache, graph.needed_by(node, resource), options)
+        with closing(watch), graph.following(node, resource, watch):
+            while True:
+                yield await watch.watcher.next_batch()
 
     def _selector(self, namespace: str, name: str, labels: str, fields: str) -> WatchSelector:
         if namespace and not self._registry.kind.namespaced:

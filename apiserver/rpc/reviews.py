@@ -15,6 +15,7 @@ from steersman.authorization.v1.self_subject_access_review_pb2 import (
 )
 from steersman.authorization.v1.self_subject_rules_review_pb2 import SelfSubjectRulesReview
 from steersman.authorization.v1.subject_access_review_pb2 import SubjectAccessReview, SubjectAccessReviewSpec
+from steersman.rules.nodes import used_objects
 
 from apiserver import errors
 from apiserver.authn.user import User
@@ -177,7 +178,8 @@ def _attributes(spec: SubjectAccessReviewSpec | SelfSubjectAccessReviewSpec) -> 
         return Attributes(spec.non_resource_attributes.verb, path=spec.non_resource_attributes.path or "/")
     resource = spec.resource_attributes
     node = ""
-    for each in resource.field_selector.requirements:
+    # For these kinds the node would stand for another selector.
+    for each in resource.field_selector.requirements if resource.resource not in used_objects.RESOURCES else ():
         if each.key == "spec.nodeName" and each.operator == "In" and len(each.values) == 1:
             node = each.values[0]
     return Attributes(

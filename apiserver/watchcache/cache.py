@@ -42,6 +42,7 @@ class WatchCache:
 
     Attributes:
         backfill: adds the changes from before the cache was filled.
+        watchers: the open watches.
         is_wanted: set once a reader has waited for the cache, or would have used it.
         bytes_written: size of all versions of objects that were written since the cache runs.
     """
@@ -74,7 +75,7 @@ class WatchCache:
         self._indexer = Indexer(prefix, indexed_fields)
         self._history = EventHistory()
         self.backfill = Backfill(self._history, storage, prefix, entry_of, freshness)
-        self._watchers = WatcherSet(indexed_fields)
+        self.watchers = WatcherSet(indexed_fields)
         self._observers: list[Observer] = []
         self._ready, self.is_wanted = asyncio.Event(), asyncio.Event()
         self._undecodable: set[str] = set()
@@ -108,7 +109,7 @@ class WatchCache:
 
     def count_watchers(self) -> int:
         """Return the number of watchers."""
-        return len(self._watchers)
+        return len(self.watchers)
 
     # --- how current the cache is -----------------------------------------------------------------------------------
 
@@ -257,7 +258,7 @@ class WatchCache:
             self.bytes_written += len(event.new.data)
         self._history.append(event)
         self._progress.revision = max(self.revision, event.revision)
-        for group in self._watchers.candidates(event):
+        for group in self.watchers.candidates(event):
             group.notify(event)
         event.drop_messages()
 
@@ -282,21 +283,21 @@ class WatchCache:
         else:
             backlog = self._history.messages_since(since, selector)
         watcher = CacheWatcher(selector, backlog, options=options)
-        self._watchers.add(watcher)
+        self.watchers.add(watcher)
         try:
             yield watcher
         finally:
-            self._watchers.remove(watcher)
+            self.watchers.remove(watcher)
 
     def end_watches(self, reason: errors.ApiserverError) -> None:
         """End all watches with an error."""
-        for watcher in list(self._watchers):
+        for watcher in list(self.watchers):
             watcher.fail(reason)
 
     async def _send_bookmarks(self) -> None:
         while True:
             await self._sleep(BOOKMARK_S)
-            await self._watchers.send_bookmarks(lambda: encoding.bookmark(self.revision), BOOKMARK_S)
+            await self.watchers.send_bookmarks(lambda: encoding.bookmark(self.revision), BOOKMARK_S)
 
 
 async def watch_messages(

@@ -10,8 +10,8 @@ from apiserver.watchcache.watcher import CacheEvent, CacheWatcher, WatchSelector
 # Each wake-up costs a turn of a task and a TLS write. Thousands at once would block the event loop.
 WAKES_PER_TURN = 50
 # A group of up to this many watchers gets every change at once. Each further one lengthens the pause between batches.
-PROMPT_MAX = 32
-PAUSE_PER_WATCHER_S, PAUSE_MAX_S = 0.004, 1.0
+PROMPT_MAX = 16
+PAUSE_PER_WATCHER_S, PAUSE_MAX_S = 0.01, 1.0
 
 _Index = tuple[str, ...]
 
@@ -62,21 +62,19 @@ class WatcherSet:
     """The watchers of one kind.
 
     A watcher that selects one name, one value of an indexed field or one namespace is only looked at when such an
-    object changes. Nodes watch their own pods, and each ConfigMap and Secret of these by name.
+    object changes. Nodes watch their own pods, and the ConfigMaps and Secrets of these.
     """
 
     def __init__(self, indexed_fields: tuple[str, ...]) -> None:
         self._indexed_fields = indexed_fields
         self._groups: dict[_Index, dict[WatchSelector, WatcherGroup]] = {}
-        self._count = 0
+        self._watchers: dict[CacheWatcher, None] = {}
 
     def __len__(self) -> int:
-        return self._count
+        return len(self._watchers)
 
     def __iter__(self) -> Iterator[CacheWatcher]:
-        for groups in self._groups.values():
-            for group in groups.values():
-                yield from group.watchers
+        return iter(self._watchers)
 
     def _index_of(self, selector: WatchSelector) -> _Index:
         if selector.only_name:
@@ -89,20 +87,27 @@ class WatcherSet:
 
     def add(self, watcher: CacheWatcher) -> None:
         """Add a watcher."""
-        selector = watcher.selector
-        groups = self._groups.setdefault(self._index_of(selector), {})
-        groups.setdefault(selector, WatcherGroup(selector)).watchers[watcher] = None
-        self._count += 1
+        self._watchers[watcher] = None
+        self.join(watcher, watcher.selector)
 
     def remove(self, watcher: CacheWatcher) -> None:
-        """Remove a watcher."""
-        index = self._index_of(watcher.selector)
+        """Remove a watcher that has left its further selectors."""
+        del self._watchers[watcher]
+        self.leave(watcher, watcher.selector)
+
+    def join(self, watcher: CacheWatcher, selector: WatchSelector) -> None:
+        """Give a watcher the changes of a further selector, which does not overlap its others."""
+        groups = self._groups.setdefault(self._index_of(selector), {})
+        groups.setdefault(selector, WatcherGroup(selector)).watchers[watcher] = None
+
+    def leave(self, watcher: CacheWatcher, selector: WatchSelector) -> None:
+        """Undo `join`."""
+        index = self._index_of(selector)
         groups = self._groups[index]
-        watchers = groups[watcher.selector].watchers
+        watchers = groups[selector].watchers
         del watchers[watcher]
-        self._count -= 1
         if not watchers:
-            del groups[watcher.selector]
+            del groups[selector]
         if not groups:
             del self._groups[index]
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
@@ -137,7 +136,22 @@ DEFAULT_OPTIONS = WatchOptions()
 
 
 class CacheWatcher:
-    """The queue of one watch. A watcher that falls too far behind is closed, so its memory is bounded."""
+    """The queue of one watch. A watcher that falls too far behind is closed, so its memory is bounded.
+
+    A large cluster has tens of thousands of idle ones, so it uses no `deque` and no `Event`, which take 700 bytes each.
+    """
+
+    __slots__ = (
+        "_backlog",
+        "_failure",
+        "_limit",
+        "_queue",
+        "_queued_bytes",
+        "_since_bookmark_s",
+        "_waiter",
+        "options",
+        "selector",
+    )
 
     def __init__(
         self,
@@ -159,9 +173,9 @@ class CacheWatcher:
         self.options = options
         self._limit = limit
         self._backlog = iter(backlog)
-        self._queue: deque[bytes] = deque()
+        self._queue: list[bytes] = []
         self._queued_bytes = 0
-        self._wake = asyncio.Event()
+        self._waiter: asyncio.Future[None] | None = None
         self._failure: errors.ApiserverError | None = None
         self._since_bookmark_s = 0.0
 
@@ -188,16 +202,17 @@ class CacheWatcher:
             return
         self._queue.append(message)
         if wake or self._queued_bytes >= BATCH_BYTES or len(self._queue) >= self._limit // 4:
-            self._wake.set()
+            self.wake()
 
     def wake(self) -> None:
         """Let the reader take the queued messages."""
-        self._wake.set()
+        if self._waiter is not None and not self._waiter.done():
+            self._waiter.set_result(None)
 
     def fail(self, error: errors.ApiserverError) -> None:
         """Close the watcher with an error, which `next_batch` raises after the queued messages."""
         self._failure = error
-        self._wake.set()
+        self.wake()
         self.options.on_failure(error)
 
     async def next_batch(self) -> list[bytes]:
@@ -216,10 +231,13 @@ class CacheWatcher:
         while not batch and not self._queue:
             if self._failure is not None:
                 raise self._failure
-            self._wake.clear()
-            await self._wake.wait()
-        while self._queue and size < BATCH_BYTES:
-            batch.append(self._queue.popleft())
-            size += len(batch[-1])
-            self._queued_bytes -= len(batch[-1])
+            self._waiter = asyncio.get_running_loop().create_future()
+            await self._waiter
+        taken = 0
+        while taken < len(self._queue) and size < BATCH_BYTES:
+            size += len(self._queue[taken])
+            self._queued_bytes -= len(self._queue[taken])
+            taken += 1
+        batch += self._queue[:taken]
+        del self._queue[:taken]
         return batch
