@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import TypeVar
 
-from google.protobuf.message import Message
 from steersman.certificates.v1.cluster_trust_bundle_pb2 import ClusterTrustBundle
 from steersman.client import Api
 from steersman.clock import Clock
@@ -15,7 +12,6 @@ from steersman.controller.informer import Informer, Key
 from steersman.core.v1.config_map_pb2 import ConfigMap
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.secret_pb2 import Secret
-from steersman.resource import ResourceClient
 
 from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.volume_files import (
@@ -27,11 +23,9 @@ from nodeagent.pod.config.volume_files import (
 )
 from nodeagent.volumes.certificate_manager import CertificateManager
 from nodeagent.volumes.token_manager import TokenManager
+from nodeagent.volumes.used_objects import UsedObjects
 
 SYNC_TIMEOUT_S = 10.0
-# A node has about two of these watches for each pod, so they ask for a bookmark only every minute. Keepalive pings and
-# heartbeats notice a broken connection.
-SILENCE_MAX_S = 360.0
 
 Reference = tuple[str, str, str]
 """Kind, namespace and name."""
@@ -39,15 +33,20 @@ Reference = tuple[str, str, str]
 TRUST_BUNDLES: Reference = ("ClusterTrustBundle", "", "")
 """All of them, since pods select them by signer and labels."""
 
-_M = TypeVar("_M", ConfigMap, Secret)
-_Followable = Informer[ConfigMap] | Informer[Secret] | Informer[ClusterTrustBundle]
 
+class _TrustBundles:
+    """Watches all ClusterTrustBundles, for the pods with some uids."""
 
-@dataclass
-class _Followed:
-    informer: _Followable
-    task: asyncio.Task[None]
-    users: set[str] = field(default_factory=set)
+    def __init__(self, api: Api, clock: Clock, on_change: Callable[[str], None]) -> None:
+        self.users: set[str] = set()
+        self.informer = Informer(api.clustertrustbundles, clock=clock)
+
+        def changed(_old: ClusterTrustBundle | None, _new: ClusterTrustBundle | None) -> None:
+            for uid in self.users:
+                on_change(uid)
+
+        self.informer.on_change(changed)
+        self.task = asyncio.create_task(self.informer.run(), name="follow ClusterTrustBundles")
 
 
 class ObjectCache:
@@ -62,7 +61,13 @@ class ObjectCache:
         self._on_change = on_change
         self._tokens = TokenManager(api, clock, on_change)
         self._certificates = CertificateManager(api, clock, on_change, warn)
-        self._followed: dict[Reference, _Followed] = {}
+        self._config_maps = UsedObjects(api.configmaps, clock, on_change)
+        self._secrets = UsedObjects(api.secrets, clock, on_change)
+        self._used: dict[str, UsedObjects[ConfigMap] | UsedObjects[Secret]] = {
+            "ConfigMap": self._config_maps,
+            "Secret": self._secrets,
+        }
+        self._bundles: _TrustBundles | None = None
         self._needs: dict[str, frozenset[Reference]] = {}
 
     def follow(self, pod: Pod) -> None:
@@ -72,7 +77,7 @@ class ObjectCache:
         wanted = frozenset(
             {("ConfigMap", namespace, name) for name in config_maps} | {("Secret", namespace, name) for name in secrets}
         )
-        self._set(uid, wanted | {TRUST_BUNDLES} if needs_trust_bundles(pod) else wanted)
+        self._set(uid, wanted | {TRUST_BUNDLES} if needs_trust_bundles(pod) else wanted, pod.spec.node_name)
         self._tokens.follow(pod)
         self._certificates.follow(pod)
 
@@ -83,52 +88,33 @@ class ObjectCache:
         self._tokens.forget(uid)
         self._certificates.forget(uid)
 
-    def _set(self, uid: str, wanted: frozenset[Reference]) -> None:
+    def _set(self, uid: str, wanted: frozenset[Reference], node: str = "") -> None:
         before = self._needs.get(uid, frozenset())
-        for reference in wanted - before:
-            if reference not in self._followed:
-                self._followed[reference] = self._start(reference)
-            self._followed[reference].users.add(uid)
-        for reference in before - wanted:
-            followed = self._followed[reference]
-            followed.users.discard(uid)
-            if not followed.users:
-                followed.task.cancel()
-                del self._followed[reference]
+        for kind, namespace, name in wanted - before:
+            if kind in self._used:
+                self._used[kind].add(Key(namespace, name), uid, node)
+            else:
+                self._bundles = self._bundles or _TrustBundles(self._api, self._clock, self._on_change)
+                self._bundles.users.add(uid)
+        for kind, namespace, name in before - wanted:
+            if kind in self._used:
+                self._used[kind].remove(Key(namespace, name), uid)
+            elif self._bundles is not None:
+                self._bundles.users.discard(uid)
+                if not self._bundles.users:
+                    self._bundles.task.cancel()
+                    self._bundles = None
         self._needs[uid] = wanted
-
-    def _informer_of(self, client: ResourceClient[_M], namespace: str, name: str) -> Informer[_M]:
-        selector = f"metadata.name={name}"
-        return Informer(
-            client, namespace=namespace, field_selector=selector, clock=self._clock, silence_max_s=SILENCE_MAX_S
-        )
-
-    def _start(self, reference: Reference) -> _Followed:
-        kind, namespace, name = reference
-        informer: _Followable
-        if reference == TRUST_BUNDLES:
-            informer = Informer(self._api.clustertrustbundles, clock=self._clock)
-        elif kind == "ConfigMap":
-            informer = self._informer_of(self._api.configmaps, namespace, name)
-        else:
-            informer = self._informer_of(self._api.secrets, namespace, name)
-
-        def changed(_old: Message | None, _new: Message | None) -> None:
-            followed = self._followed.get(reference)
-            for uid in followed.users if followed is not None else ():
-                self._on_change(uid)
-
-        informer.on_change(changed)
-        return _Followed(informer, asyncio.create_task(informer.run(), name=f"follow {kind} {namespace}/{name}"))
 
     async def synced(self, uid: str) -> bool:
         """Wait until all objects of the pod were read once; return False after a timeout."""
         try:
             async with asyncio.timeout(SYNC_TIMEOUT_S):
-                for reference in self._needs.get(uid, frozenset()):
-                    followed = self._followed.get(reference)
-                    if followed is not None:
-                        await followed.informer.synced()
+                for kind, namespace, name in self._needs.get(uid, frozenset()):
+                    if kind in self._used:
+                        await self._used[kind].read(Key(namespace, name), uid)
+                    elif self._bundles is not None:
+                        await self._bundles.informer.synced()
                 await self._tokens.tried(uid)
                 await self._certificates.tried(uid)
         except TimeoutError:
@@ -137,13 +123,11 @@ class ObjectCache:
 
     def config_map(self, namespace: str, name: str) -> ConfigMap | None:
         """Return the cached ConfigMap; None if it does not exist."""
-        found = self._find(("ConfigMap", namespace, name))
-        return found if isinstance(found, ConfigMap) else None
+        return self._config_maps.get(Key(namespace, name))
 
     def secret(self, namespace: str, name: str) -> Secret | None:
         """Return the cached Secret; None if it does not exist."""
-        found = self._find(("Secret", namespace, name))
-        return found if isinstance(found, Secret) else None
+        return self._secrets.get(Key(namespace, name))
 
     def token(self, uid: str, audience: str, seconds: int) -> bytes | None:
         """Return a token of the pod's service account; None if there is none yet.
@@ -172,18 +156,13 @@ class ObjectCache:
 
     def trust_bundles(self) -> list[ClusterTrustBundle]:
         """Return all ClusterTrustBundles, if a pod needs any."""
-        followed = self._followed.get(TRUST_BUNDLES)
-        found = followed.informer.list() if followed is not None else []
-        return [each for each in found if isinstance(each, ClusterTrustBundle)]
-
-    def _find(self, reference: Reference) -> Message | None:
-        followed = self._followed.get(reference)
-        return followed.informer.get(Key(reference[1], reference[2])) if followed is not None else None
+        return [*self._bundles.informer.list()] if self._bundles is not None else []
 
     def close(self) -> None:
         """Stop all watches."""
         self._tokens.close()
         self._certificates.close()
-        for followed in self._followed.values():
-            followed.task.cancel()
-        self._followed.clear()
+        for used in self._used.values():
+            used.close()
+        if self._bundles is not None:
+            self._bundles.task.cancel()
