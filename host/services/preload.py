@@ -42,6 +42,8 @@ _AT_START = ("FAKETIME", "LD_", "MALLOC_", "PYTHON")
 
 _loaded: dict[str, float] = {}
 """Time at which the modules of a program were imported, by program."""
+_files = b""
+"""The files of the loaded modules, separated by NUL. A fork that visited the modules would copy 10 MB of pages."""
 _command_line = ctypes.create_string_buffer(0)
 """The command line that /proc shows. Its memory must not be freed."""
 
@@ -52,15 +54,19 @@ def load(programs: Mapping[str, str]) -> None:
     Args:
         programs: by program, "store" for `python -m store`, a module that imports nearly all of its code.
     """
+    global _files
     # NumPy starts threads otherwise, which forks do not have.
     os.environ["OPENBLAS_NUM_THREADS"] = "1"
     # The collector would also write to the shared pages later.
     with without_collector():
         # Before all others, because it keeps structlog from loading rich.
         importlib.import_module("steersman.server.logs")
-        for program, module in programs.items():
-            _loaded[program] = time.time()
-            importlib.import_module(module)
+        try:
+            for program, module in programs.items():
+                _loaded[program] = time.time()
+                importlib.import_module(module)
+        finally:
+            _files = b"\0".join(os.fsencode(getattr(each, "__file__", None) or "") for each in [*sys.modules.values()])
 
 
 def load_service(words: Sequence[str]) -> None:
@@ -183,13 +189,8 @@ def _at_start(environment: Mapping[str, str]) -> dict[str, str]:
 
 
 def _has_changed(since: float) -> bool:
-    """Return whether the file of an imported module is newer than a given time, or missing."""
-    for module in list(sys.modules.values()):
-        file = getattr(module, "__file__", None)
-        if file:
-            try:
-                if Path(file).stat().st_mtime > since:
-                    return True
-            except OSError:
-                return True
-    return False
+    """Return whether the file of a loaded module is newer than a given time, or missing."""
+    try:
+        return any(os.stat(file).st_mtime > since for file in _files.split(b"\0") if file)  # noqa: PTH116
+    except OSError:
+        return True

@@ -24,6 +24,7 @@ from lab.machines import cgroups, power
 PROGRAMS = {
     "host.services.supervisord": "supervisor.supervisord",
     **preload.SERVICES,
+    "controllers.cloud": "controllers.cloud.bootstrap",
     "lab.cloud": "lab.cloud.provider",
 }
 # Flags of unshare(2).

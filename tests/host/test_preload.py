@@ -78,3 +78,29 @@ def test_a_service_runs_in_the_process_that_has_its_modules(tmp_path: Path, load
 def test_changed_code_and_other_libraries_need_a_new_interpreter(tmp_path: Path, words: tuple[str, ...]) -> None:
     done = run(tmp_path, *words, environment={})
     assert done.stdout.splitlines()[1:] == ["needs a new interpreter"]
+
+
+FORK = """\
+import os
+import time
+from pathlib import Path
+
+from host.services import preload
+
+
+def copied_kb():
+    return int(Path("/proc/self/smaps_rollup").read_text().partition("Private_Dirty:")[2].split()[0])
+
+
+preload.load({"apiserver": preload.SERVICES["apiserver"]})
+if os.fork() == 0:
+    before = copied_kb()
+    assert not preload._has_changed(time.time())
+    print(copied_kb() - before, flush=True)
+    os._exit(0)
+os.wait()
+"""
+
+
+def test_the_check_for_changed_code_leaves_the_memory_of_the_modules_shared() -> None:
+    assert int(subprocess.run([sys.executable, "-c", FORK], capture_output=True, check=True).stdout) < 2000
