@@ -1,14 +1,18 @@
-"""Keeps the apiservers that a client knows current, so that it survives the loss of the ones it was started with."""
+"""The apiservers of a node's services: the order in which they are tried, and those that join later."""
 
 from __future__ import annotations
 
+import socket
+from collections.abc import Iterable
 from dataclasses import replace
+from hashlib import sha256
+from ipaddress import IPv4Address
 from pathlib import Path
 
 from steersman import config
 from steersman._base import transport
 from steersman._base.log import get_logger
-from steersman.client import Api
+from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.discovery.v1 import EndpointSlice
 
@@ -17,6 +21,30 @@ log = get_logger(__name__)
 NAMESPACE, NAME = "default", "kubernetes"
 # More than a cluster has: users with rights in the namespace can write the EndpointSlice.
 SERVERS_MAX = 16
+
+
+def in_order_for(node: str, servers: Iterable[str]) -> list[str]:
+    """Sort apiservers by rendezvous hashing, so that nodes spread evenly over them, even after one has failed."""
+    return sorted(servers, key=lambda server: sha256(f"{node} {server}".encode()).digest())
+
+
+def connect_from(node: str, context: Context) -> Api:
+    """Return the client of a node's service. It prefers an apiserver on its own machine, and then `in_order_for`."""
+    servers = [each.strip() for each in context.server.split(",")]
+    if len(servers) > 1 and not _is_on_this_machine(servers[0]):
+        context = replace(context, server=",".join(in_order_for(node, servers)))
+    return connect(context)
+
+
+def _is_on_this_machine(server: str) -> bool:
+    if server.startswith("unix:"):
+        return True
+    try:
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:
+            probe.bind((str(IPv4Address(server.rpartition(":")[0])), 0))
+    except (OSError, ValueError):
+        return False
+    return True
 
 
 class ApiserverAddresses:

@@ -34,6 +34,11 @@ class Machine:
         return self.home / "containerd.sock"
 
     @property
+    def watch_relays(self) -> Path:
+        """Directory of the sockets through which the services of a node share their watches."""
+        return self.home / "relays"
+
+    @property
     def power_lock(self) -> Path:
         """File that is locked while the machine has processes."""
         return self.home / "power.lock"

@@ -11,7 +11,7 @@ from typing import Any
 
 import structlog
 from prometheus_client import CollectorRegistry
-from steersman.client import Api, connect
+from steersman.client import Api
 from steersman.clock import Clock, RealClock
 from steersman.config import ConfigError, load
 from steersman.controller.event_recorder import EventRecorder
@@ -23,9 +23,11 @@ from steersman.server.grpc_server import GrpcServer
 from steersman.server.run import StartError
 from steersman.server.tls import OPERATORS, TLSFiles
 
-from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.apiserver_addresses import ApiserverAddresses, connect_from
 from component_base.certificates.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
 from component_base.metrics import MetricsServer
+from component_base.watch_relay.client import through_relay
+from component_base.watch_relay.server import WatchRelay
 from netproxy.announcer.loop import announce, announce_by_bgp
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork
@@ -79,6 +81,7 @@ class NetproxySettings:
         pod_bridge: name of the bridge of the node's pods.
         opens_firewall: whether to let pod traffic through the node's firewall.
         load_balancer_networks: networks whose addresses are announced even if a node lists one as its own.
+        watch_relay_dir: directory of the sockets of the node's watch relays; None: watches are not shared.
     """
 
     config: Path | None
@@ -97,6 +100,7 @@ class NetproxySettings:
     pod_bridge: str = "steer0"
     opens_firewall: bool = True
     load_balancer_networks: tuple[str, ...] = ()
+    watch_relay_dir: Path | None = None
 
 
 async def _no_routes(_family: Family, _desired: frozenset[Route], _own_network: str) -> frozenset[Route]:
@@ -106,9 +110,9 @@ async def _no_routes(_family: Family, _desired: frozenset[Route], _own_network: 
 Informers = tuple[Informer[Service], Informer[EndpointSlice], Informer[Node]]
 
 
-def _informers(api: Api, clock: Clock) -> Informers:
+def _informers(settings: NetproxySettings, api: Api, clock: Clock) -> Informers:
     return (
-        Informer(api.services, clock=clock),
+        Informer(through_relay(api.services, settings.watch_relay_dir), clock=clock),
         Informer(api.endpointslices, clock=clock),
         Informer(api.nodes, clock=clock),
     )
@@ -152,8 +156,10 @@ def _firewall_monitors(settings: NetproxySettings, clock: Clock) -> Iterator[Hos
 def _further_loops(
     settings: NetproxySettings, api: Api, informers: Informers, clock: Clock
 ) -> Iterator[Coroutine[Any, Any, None]]:
-    """Yield what runs beside the sync loop for the addresses of load balancers."""
+    """Yield what runs beside the sync loop: the relay of EndpointSlices, and announcers of load balancers."""
     name = settings.node_name
+    if settings.watch_relay_dir is not None:
+        yield WatchRelay(informers[1], clock).run(settings.watch_relay_dir)
     if settings.announce_load_balancers:
         recorder = EventRecorder(api, "netproxy", host=name, clock=clock)
         yield recorder.run()
@@ -180,7 +186,7 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
     try:
         settings, backends = await _select_modes(settings)
         context = load(settings.config)
-        api = connect(context)
+        api = connect_from(settings.node_name, context)
     except (NoIptablesError, UnsupportedModeError, ConfigError) as error:
         raise StartError(str(error)) from error
 
@@ -191,7 +197,7 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
     if settings.network_policies:
         rules = await policy_rules.select(settings.iptables_prefix, settings.options[0].family)
         monitors.append(_enforcer(settings, api, clock, rules))
-    services, slices, nodes = informers = _informers(api, clock)
+    services, slices, nodes = informers = _informers(settings, api, clock)
     slices.on_change(ApiserverAddresses(api, context, settings.config).note)
     apply_routes = network.apply_routes if settings.pod_routes else _no_routes
     host_network = HostNetwork(apply_routes, network.delete_flows, network.list_udp_flows)

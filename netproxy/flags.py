@@ -58,6 +58,7 @@ def parser() -> argparse.ArgumentParser:
         examples=EXAMPLES,
     )
     flags.add_apiserver_flags(result)
+    flags.add_watch_relay_flag(result)
     flags.add_serving_flags(result, bind="127.0.0.1:10256", metrics="127.0.0.1:10249")
     add_node_flags(result.add_argument_group("node"))
     add_rule_flags(result.add_argument_group("rules"))
@@ -279,4 +280,5 @@ def settings_of(given: argparse.Namespace) -> NetproxySettings:
         tls=flags.serving_tls(given),
         pod_bridge=given.pod_bridge,
         opens_firewall=given.open_firewall,
+        watch_relay_dir=given.watch_relay_dir,
     )

@@ -14,13 +14,14 @@ from typing import IO
 
 import structlog
 from steersman._base import atomic_file, formats
-from steersman.client import Api, connect
+from steersman.client import Api
 from steersman.clock import Clock, RealClock
 from steersman.config import ConfigError, Context, load
 from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.pod_pb2 import Pod
+from steersman.core.v1.service_pb2 import Service
 from steersman.messages import codec
 from steersman.nodeagent.v1.usage_pb2 import PodUsage
 from steersman.server.authorization import RestrictedHandler
@@ -31,7 +32,7 @@ from steersman.server.tls import CallerRule, TLSFiles
 from steersman.streams.heartbeats import HeartbeatStream
 
 from component_base import apiserver_addresses
-from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.apiserver_addresses import ApiserverAddresses, connect_from
 from component_base.certificates.certificate_manager import (
     KUBELET_CLIENT,
     KUBELET_SERVING,
@@ -40,6 +41,7 @@ from component_base.certificates.certificate_manager import (
     renewing,
 )
 from component_base.metrics import MetricsServer
+from component_base.watch_relay.server import WatchRelay
 from nodeagent.config import AgentConfig
 from nodeagent.container_files import ContainerFileThreads
 from nodeagent.cri.channel import RuntimeChannel
@@ -186,8 +188,11 @@ class Agent:
         self._round_trips = RoundTrips(api, config.node_name, config.port, clock)
         services = Informer(api.services, clock=clock)
         pods_informer: PodSource = NoPods()
+        self._relays: list[WatchRelay[Service] | WatchRelay[Pod]] = []
         if not config.standalone:
-            pods_informer = Informer(api.pods, field_selector=f"spec.nodeName={config.node_name}", clock=clock)
+            on_node = f"spec.nodeName={config.node_name}"
+            pods_informer = pods = Informer(api.pods, field_selector=on_node, clock=clock)
+            self._relays += [WatchRelay(services, clock), WatchRelay(pods, clock, field_selector=on_node)]
         handlers = ProbeHandlers(self.runtime)
         self._devices = DeviceManager(self.folders.device_plugins)
         self._devices.changed = self.node.wake
@@ -385,6 +390,8 @@ class Agent:
                         "volumes": self._keep_volumes(),
                     }
                 tasks = [group.create_task(each, name=name) for name, each in work.items()]
+                if (directory := self.config.watch_relay_dir) is not None:
+                    tasks += [group.create_task(each.run(directory), name="watch relay") for each in self._relays]
                 await stop.wait()
                 log.info("stopping, containers keep running")
                 await self.pods.drain(DRAIN_S)
@@ -454,7 +461,7 @@ async def run_agent(config: AgentConfig, client_config: Path | None, serving: Se
         context = NOWHERE if config.standalone else load(client_config)
     except ConfigError as error:
         raise StartError(str(error)) from error
-    async with connect(context) as api:
+    async with connect_from(config.node_name, context) as api:
         api.wait_for_server = not config.standalone
         clock = RealClock()
         agent = Agent(api, config, clock=clock)

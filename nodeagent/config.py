@@ -65,6 +65,7 @@ class AgentConfig:
         log_archive_age_max_s: how long the archive keeps a log after its last line.
         log_export_url: collector of OpenTelemetry that gets all lines; empty: none.
         netproxy_address: "host:port" of netproxy's page /problems, which makes the node not ready; empty: not asked.
+        watch_relay_dir: directory of the sockets of the node's watch relays; None: watches are not shared.
     """
 
     node_name: str
@@ -118,3 +119,4 @@ class AgentConfig:
     log_archive_age_max_s: float = 7 * 86400.0
     log_export_url: str = ""
     netproxy_address: str = ""
+    watch_relay_dir: Path | None = None

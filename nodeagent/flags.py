@@ -85,6 +85,7 @@ def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
     result = flags.parser("nodeagent", DESCRIPTION, examples=EXAMPLES)
     flags.add_apiserver_flags(result)
+    flags.add_watch_relay_flag(result)
     flags.add_serving_flags(result, bind="0.0.0.0:10250", metrics="127.0.0.1:10255")
     result.add_argument(
         "--insecure",
@@ -486,6 +487,7 @@ def agent_config(arguments: argparse.Namespace) -> AgentConfig:
         shutdown_grace_s=arguments.shutdown_grace_period,
         shutdown_grace_critical_s=arguments.shutdown_grace_period_critical_pods,
         pod_manifest_path=arguments.pod_manifest_path,
+        watch_relay_dir=arguments.watch_relay_dir,
         standalone=arguments.standalone,
         pod_cidrs=arguments.pod_cidr,
         file_check_s=arguments.file_check_frequency,

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import structlog
-from steersman.client import connect
 from steersman.clock import RealClock
 from steersman.config import ConfigError, load
 from steersman.controller.informer import Informer
@@ -20,8 +19,9 @@ from addons.dns.records import ClusterRecords
 from addons.dns.resolver import Resolver
 from addons.dns.server import DnsServer
 from addons.dns.zone import Zone
-from component_base.apiserver_addresses import ApiserverAddresses
+from component_base.apiserver_addresses import ApiserverAddresses, connect_from
 from component_base.certificates.certificate_manager import API_CLIENT, CertificateManager, identity_file, renewing
+from component_base.watch_relay.client import through_relay
 
 log = structlog.get_logger(__name__)
 
@@ -38,6 +38,7 @@ class DnsSettings:
         domain: the cluster's domain.
         resolvers: addresses of other resolvers, for names outside the cluster.
         resolv_conf: file whose name servers replace them whenever it changes; None: they are fixed.
+        watch_relay_dir: directory of the sockets of the node's watch relays; None: watches are not shared.
     """
 
     config: Path | None
@@ -47,6 +48,7 @@ class DnsSettings:
     domain: str
     resolvers: Sequence[str]
     resolv_conf: Path | None = None
+    watch_relay_dir: Path | None = None
 
 
 async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
@@ -61,11 +63,14 @@ async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
         raise StartError(str(error)) from error
     await interface.add_address(settings.address)
     clock = RealClock()
-    async with connect(context) as api:
+    async with connect_from(settings.node_name, context) as api:
+        relays = settings.watch_relay_dir
         informers = (
-            Informer(api.services, clock=clock),
-            Informer(api.endpointslices, clock=clock),
-            Informer(api.pods, field_selector=f"spec.nodeName={settings.node_name}", clock=clock),
+            Informer(through_relay(api.services, relays), clock=clock),
+            Informer(through_relay(api.endpointslices, relays), clock=clock),
+            Informer(
+                through_relay(api.pods, relays), field_selector=f"spec.nodeName={settings.node_name}", clock=clock
+            ),
         )
         informers[1].on_change(ApiserverAddresses(api, context, settings.config).note)
         zone = Zone(settings.domain)

@@ -36,6 +36,7 @@ def parser() -> argparse.ArgumentParser:
     text = "Resolves the names of Services and pods for the pods of this node, and asks other resolvers for the rest."
     result = flags.parser("addons.dns", text, examples=EXAMPLES)
     flags.add_apiserver_flags(result)
+    flags.add_watch_relay_flag(result)
     group = result.add_argument_group("DNS")
     group.add_argument("--node-name", default=socket.gethostname(), metavar="NAME", help="name of the Node object")
     group.add_argument(
@@ -65,4 +66,5 @@ def settings_of(given: argparse.Namespace) -> DnsSettings:
         domain=given.cluster_domain,
         resolvers=[each for each in resolvers_in(given.resolv_conf) if each != given.address],
         resolv_conf=given.resolv_conf,
+        watch_relay_dir=given.watch_relay_dir,
     )

@@ -62,7 +62,8 @@ def programs(given: Node) -> list[Program]:
     serving = tls(pki / "serving.pem", given.authority)
 
     def service(module: str, name: str, *flags: str) -> list[str]:
-        return python(module, f"--node-name={machine.name}", f"--config={pki / name}.config", *flags)
+        relays = f"--watch-relay-dir={machine.watch_relays}"
+        return python(module, f"--node-name={machine.name}", f"--config={pki / name}.config", relays, *flags)
 
     nodeagent = service(
         "nodeagent",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 
@@ -60,3 +61,14 @@ def test_pods_resolve_services_and_each_other(cluster: World, client: str) -> No
     # By the search path of the pod.
     page = cluster.steer("exec", client, "--", "wget", "-q", "-O", "-", "http://web/cgi-bin/index.cgi")
     assert "Hello from" in page
+
+
+@pytest.mark.parametrize(("service", "kinds"), [("dns", 3), ("netproxy", 1)])
+def test_the_services_of_a_node_come_to_share_their_watches(cluster: World, service: str, kinds: int) -> None:
+    def relayed_kinds() -> int:
+        """Count the kinds that no longer come from the apiserver."""
+        lines = (cluster.lab.nodes[0].logs / f"{service}.log").read_text().splitlines()
+        last = {entry["kind"]: entry["event"] for entry in (json.loads(each) for each in lines if "relay" in each)}
+        return sum(event == "watching through the node's relay" for event in last.values())
+
+    eventually_sync(lambda: relayed_kinds() == kinds, 180)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -12,7 +13,7 @@ from steersman.client import Api
 from steersman.config import Context
 from steersman.discovery.v1 import EndpointSlice
 
-from component_base.apiserver_addresses import SERVERS_MAX, ApiserverAddresses
+from component_base.apiserver_addresses import SERVERS_MAX, ApiserverAddresses, connect_from
 
 
 def endpoints(*addresses: str) -> EndpointSlice:
@@ -37,3 +38,21 @@ async def test_wrong_addresses_make_room_for_apiservers(tmp_path: Path) -> None:
     used: Any = channel._addresses
     assert {str(each) for each in used} == set(known)
     await channel.close()
+
+
+def order_of(node, *servers):
+    """Return the order in which a node's client would try apiservers. It connects to none."""
+    api = connect_from(node, Context(name="shop", server=",".join(servers)))
+    return [str(each) for each in api.channel._addresses]
+
+
+def test_nodes_spread_over_the_apiservers_and_over_the_rest_when_one_fails():
+    servers = [f"198.51.100.{number}:6443" for number in (1, 2, 3)]
+    orders = Counter(tuple(order_of(f"n{number}", *servers)) for number in range(120))
+    assert len(orders) == 6
+    assert min(orders.values()) >= 10
+
+
+def test_a_control_plane_keeps_its_own_apiserver_first():
+    servers = ["127.0.0.1:6443", "198.51.100.2:6443", "198.51.100.3:6443"]
+    assert all(order_of(f"n{number}", *servers) == servers for number in range(10))

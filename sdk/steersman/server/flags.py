@@ -93,6 +93,17 @@ def add_apiserver_flags(target: argparse.ArgumentParser) -> None:
     )
 
 
+def add_watch_relay_flag(target: argparse.ArgumentParser) -> None:
+    """Add the flag by which the services of a node share their watches."""
+    target.add_argument_group("watch relays").add_argument(
+        "--watch-relay-dir",
+        type=Path,
+        metavar="DIR",
+        help="private directory for the sockets through which node agent, netproxy and DNS server of this node share "
+        "their watches (default: each watches the apiserver)",
+    )
+
+
 def add_heartbeat_flag(group: argparse._ArgumentGroup) -> None:
     """Add the flag that apiservers, controllers and node agents of a cluster must agree on."""
     from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S, INTERVAL_S
