@@ -3,7 +3,7 @@
 Variables of the environment change the run:
 
     PODS=1500                    a multiple of 150; there is a node for every 30
-    STEPS=create,idle,apiserver  also `update`; the name of a process kills and restarts it
+    STEPS=create,idle,apiserver  also `update` and `flood`; the name of a process kills and restarts it
     NODES=full                   `light` nodes watch only their own pods, and request no tokens
     PEER=kubernetes              empty: Steersman alone
     APISERVERS=1 WORKERS=1       of Steersman
@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -71,7 +72,8 @@ async def _measure(plane: Plane, simulator: Path) -> list[Figure]:
 
 
 def _figures(name: str, step: Step, pods: int) -> Iterator[Figure]:
-    if name == "idle":
+    if name in ("idle", "flood"):
+        yield Figure(f"{name}: median get", statistics.median(step.latencies_ms["get"]), "ms")
         scale, unit = 100 / step.seconds, "% of a core"
     elif name in ("create", "update"):
         scale, unit = 1000 / pods, "ms per pod"
@@ -84,6 +86,9 @@ def _figures(name: str, step: Step, pods: int) -> Iterator[Figure]:
     if name == "idle":
         for process, memory_mb in {"all": sum(step.memory_mb.values()), **step.memory_mb}.items():
             yield Figure(f"{name}: memory, {process}", memory_mb, "MB")
+        for process, count in step.sockets.items():
+            if process.startswith("apiserver"):
+                yield Figure(f"{name}: sockets, {process}", count, "")
         return
     for sample, figure in (("get", "get"), ("lease", "renewal of a Lease"), ("silence", "time between heartbeats")):
         if values := step.latencies_ms.get(sample):

@@ -12,7 +12,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from component_base.apiserver_addresses import in_order_for
 from tests.bench.cluster import workloads
+from tests.bench.cluster.flood import flood
 from tests.bench.cluster.planes import Kubernetes, Plane
 from tests.bench.cluster.workloads import Workload, manifest
 from tests.bench.processes import cpu_s_of, pss_mb
@@ -31,6 +33,7 @@ class Step:
     Attributes:
         cpu_s: by process, until the work that follows the step is done. Workers are processes of their own.
         memory_mb: by process, at the end.
+        sockets: open sockets by process, at the end.
         latencies_ms: sorted samples: `get` and `list` of a user, `lease` of a node, and `silence` between the
             confirmations of heartbeats, which are sent every second.
         counted: the change of the simulator's counters.
@@ -39,6 +42,7 @@ class Step:
     seconds: float
     cpu_s: dict[str, float]
     memory_mb: dict[str, float]
+    sockets: dict[str, int]
     latencies_ms: dict[str, list[float]]
     counted: Counter[str]
 
@@ -56,6 +60,10 @@ async def _for_each(items: Iterable, work: Callable[..., Awaitable[None]]) -> No
 async def _until(is_done: Callable[[], object]) -> None:
     while not is_done():  # noqa: ASYNC110
         await asyncio.sleep(0.05)
+
+
+def _count_sockets(pid: int) -> int:
+    return sum(each.is_socket() for each in Path(f"/proc/{pid}/fd").iterdir())
 
 
 class Load:
@@ -95,9 +103,10 @@ class Load:
             self._simulator = await asyncio.create_subprocess_exec(
                 simulator, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, limit=2**24
             )
+        servers = [f"127.0.0.1:{port}" for port in plane.ports]
         plan = {
             "Kubernetes": isinstance(plane, Kubernetes),
-            "URLs": [f"https://127.0.0.1:{port}" for port in plane.ports],
+            "URLs": [f"https://{in_order_for(name, servers)[0]}" for name in ("user", *self.nodes)],
             "Folder": str(plane.folder),
             "Nodes": self.nodes,
             "Listed": self._namespaces[0],
@@ -124,13 +133,15 @@ class Load:
                 self._samples[name] += values
 
     async def measure(self, step: str) -> Step:
-        """Run `create`, `idle`, `update`, or the restart of a process by its name."""
+        """Run `create`, `idle`, `update`, `flood`, or the restart of a process by its name."""
         self._samples.clear()
         before, counted, began = self._cpu_s(), self._counters, time.monotonic()
         async with asyncio.timeout(STEP_MAX_S):
             if step in self._plane.commands:
                 before = {name: used for name, used in before.items() if name.split()[0] != step}
                 await self._restart(step)
+            elif step == "flood":
+                await flood(self._plane.ports[0], self._plane.folder / "ca.crt", IDLE_S)
             else:
                 await {"create": self._create, "update": self._update, "idle": lambda: asyncio.sleep(IDLE_S)}[step]()
         seconds = time.monotonic() - began
@@ -141,7 +152,8 @@ class Load:
             await self._settle()
         cpu_s = {name: used - before.get(name, 0) for name, used in self._cpu_s().items()}
         memory_mb = {name: pss_mb(pid) for name, pid in self._pids().items()}
-        return Step(seconds, cpu_s, memory_mb, latencies_ms, self._counters - counted)
+        sockets = {name: _count_sockets(pid) for name, pid in self._pids().items()}
+        return Step(seconds, cpu_s, memory_mb, sockets, latencies_ms, self._counters - counted)
 
     def _pids(self) -> dict[str, int]:
         pids = {}

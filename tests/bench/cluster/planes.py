@@ -57,7 +57,6 @@ class Plane(abc.ABC):
         self.identity("admin", "admin", "system:masters")
         self.identity("user", "user")
         self.identity("proxy", "system:kube-proxy")
-        self.identity("dns", "system:kube-dns")
         store, peer = f"https://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
         self._store_flags = [
             *[f"--listen-client-urls={store}", f"--advertise-client-urls={store}", "--data-dir=data"],

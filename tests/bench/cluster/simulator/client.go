@@ -41,6 +41,8 @@ var (
 	errNotFound, errConflict, errExpired = errors.New("not found"), errors.New("conflict"), errors.New("expired")
 )
 
+const usedByNode = "usedByNode="
+
 const protobuf = "application/vnd.kubernetes.protobuf"
 
 func (k kind) path(namespace string) string {
@@ -59,7 +61,7 @@ type client struct {
 	url string
 }
 
-// connect chooses one of the apiservers at random. It gives each machine a loopback address of its own,
+// connect uses the apiserver that the plan has for a machine. It gives each machine a loopback address of its own,
 // since the apiserver limits streams by user and address.
 func connect(identity string, machine int) client {
 	file := plan.Folder + "/" + identity + ".pem"
@@ -74,7 +76,7 @@ func connect(identity string, machine int) client {
 		TLSClientConfig:   &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: roots},
 		DialContext:       (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(machine/250), byte(machine%250+1))}}).DialContext,
 		ForceAttemptHTTP2: true, MaxConnsPerHost: 1, DisableCompression: true,
-	}, plan.URLs[rand.Intn(len(plan.URLs))]}
+	}, plan.URLs[machine]}
 }
 
 func frame(m msg) []byte {
@@ -190,7 +192,7 @@ func (c client) watch(ctx context.Context, k kind, namespace, fields string, see
 		if ctx.Err() != nil {
 			return
 		}
-		if err == errExpired {
+		if err == errExpired || strings.HasPrefix(fields, usedByNode) {
 			version = ""
 		}
 		if err != nil {

@@ -13,7 +13,9 @@ import (
 var plan struct {
 	Kubernetes     bool
 	Folder, Listed string
-	URLs, Nodes    []string
+	Nodes          []string
+	// The apiserver of the observer and the user, and then of each node.
+	URLs []string
 	// Full nodes also request tokens, write events, and watch ConfigMaps, Secrets, Services and EndpointSlices.
 	Full bool
 }

@@ -1,4 +1,4 @@
-// A simulated node: heartbeats, its Lease, the statuses of pods, and the watches of agent, proxy and DNS server.
+// A simulated node: heartbeats, its Lease, the statuses of pods, and the watches of agent and proxy.
 
 package main
 
@@ -21,6 +21,7 @@ type reference struct {
 type followed struct {
 	users  int
 	cancel func()
+	read   func()
 	synced chan bool
 }
 
@@ -29,6 +30,8 @@ type node struct {
 	name     string
 	lock     sync.Mutex
 	followed map[reference]*followed
+	// The objects that Steersman has sent because pods of the node refer to them.
+	delivered sync.Map
 }
 
 func runNode(name string, machine int) {
@@ -40,17 +43,17 @@ func runNode(name string, machine int) {
 	go n.watch(forever, nodes, "", "metadata.name="+name, nil)
 	if plan.Full {
 		go n.watch(forever, services, "", "", nil)
-		for _, program := range map[bool][]string{true: {"proxy"}, false: {"proxy", "dns"}}[plan.Kubernetes] {
-			c := connect(program, machine)
-			go c.watch(forever, services, "", "", nil)
-			go c.watch(forever, slices, "", "", nil)
-			if program == "dns" {
-				go c.watch(forever, pods, "", "spec.nodeName="+name, nil)
-			} else if plan.Kubernetes {
-				go c.watch(forever, nodes, "", "metadata.name="+name, nil)
-			} else {
-				go c.watch(forever, nodes, "", "", nil)
-			}
+		proxy := connect("proxy", machine)
+		go proxy.watch(forever, slices, "", "", nil)
+		if plan.Kubernetes {
+			go proxy.watch(forever, services, "", "", nil)
+			go proxy.watch(forever, nodes, "", "metadata.name="+name, nil)
+		} else {
+			// The proxy's Services and all objects of the DNS server come from the node's watch relays.
+			go proxy.watch(forever, nodes, "", "", nil)
+			go n.watch(forever, slices, "default", "metadata.name=kubernetes", nil)
+			go n.watchUsed(configMaps)
+			go n.watchUsed(secrets)
 		}
 	}
 	ending := map[string]chan msg{}
@@ -135,16 +138,39 @@ func (n *node) heartbeats() {
 	}
 }
 
+// watchUsed does what nodeagent.volumes.used_objects does: a delivered object needs no watch by name.
+func (n *node) watchUsed(k kind) {
+	n.watch(forever, k, "", usedByNode+n.name, func(object msg, deleted bool) {
+		key := reference{k, object.text(1, 3), object.text(1, 1)}
+		n.lock.Lock()
+		defer n.lock.Unlock()
+		if deleted {
+			n.delivered.Delete(key)
+			return
+		}
+		n.delivered.Store(key, true)
+		if f := n.followed[key]; f != nil {
+			f.cancel()
+			f.read()
+		}
+	})
+}
+
 // follow watches an object while a pod needs it; it returns when the object is known, with the function that lets go.
 func (n *node) follow(wanted reference) func() {
 	n.lock.Lock()
+	if _, isDelivered := n.delivered.Load(wanted); isDelivered {
+		n.lock.Unlock()
+		return func() {}
+	}
 	f := n.followed[wanted]
 	if f == nil {
 		ctx, cancel := context.WithCancel(forever)
 		f = &followed{cancel: cancel, synced: make(chan bool)}
 		n.followed[wanted] = f
-		once := sync.OnceFunc(func() { close(f.synced) })
-		go n.watch(ctx, wanted.kind, wanted.namespace, "metadata.name="+wanted.name, func(msg, bool) { once() })
+		f.read = sync.OnceFunc(func() { close(f.synced) })
+		count("watches by name", 1)
+		go n.watch(ctx, wanted.kind, wanted.namespace, "metadata.name="+wanted.name, func(msg, bool) { f.read() })
 	}
 	f.users++
 	n.lock.Unlock()

@@ -1,0 +1,53 @@
+"""Memory and CPU time of an idle lab with one node and ten pods, by program."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections import Counter
+from contextlib import suppress
+from pathlib import Path
+
+from tests.bench.figures import Figure
+from tests.bench.processes import cpu_s_of, pss_mb
+from tests.e2e.cluster import command_of, world
+
+SETTLE_S, IDLE_S = 15, 30
+
+
+def run() -> list[Figure]:
+    """Measures; needs root, takes a minute. Other Python processes share libraries with the lab, and lower its PSS."""
+    with world(nodes=1) as made:
+        made.up("--nodes=1", "--demo")
+        container = {"name": "web", "readinessProbe": {"periodSeconds": 10}}
+        patch = {"spec": {"replicas": 10, "template": {"spec": {"containers": [container]}}}}
+        made.steer("patch", "deployment", "web", "-p", json.dumps(patch))
+        made.steer("rollout", "status", "deployment/web")
+        time.sleep(SETTLE_S)
+        programs = _programs(str(made.lab.home))
+        before_s = {pid: cpu_s_of(pid) for pid in programs}
+        time.sleep(IDLE_S)
+        used_s, memory_mb = 0.0, Counter[str]()
+        for pid, program in programs.items():
+            with suppress(OSError):
+                used_s += cpu_s_of(pid) - before_s[pid]
+                memory_mb[program] += pss_mb(pid)
+    return [
+        Figure("CPU time, all", 100 * used_s / IDLE_S, "% of a core"),
+        Figure("memory, all", memory_mb.total(), "MB"),
+        *(Figure(f"memory, {program}", size_mb, "MB") for program, size_mb in memory_mb.most_common()),
+    ]
+
+
+def _programs(home: str) -> dict[int, str]:
+    """Return the processes that name the lab's directory, and their descendants, with the names of their programs."""
+    commands, parents = {}, {}
+    for path in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            parents[int(path.name)] = int((path / "stat").read_text().rpartition(")")[2].split()[1])
+            commands[int(path.name)] = command_of(int(path.name))
+    found = {pid for pid, words in commands.items() if home in " ".join(words)}
+    while more := {pid for pid in commands if parents[pid] in found} - found:
+        found |= more
+    names = {pid: words[2] if words[1:2] == ["-m"] else words[0] for pid in found if (words := commands[pid])}
+    return {pid: Path(name).name for pid, name in names.items()}
