@@ -167,7 +167,7 @@ async def test_watchers_by_node_hear_only_of_their_pods(served: Served, api: Api
     await api.pods.bind("a", node_name="n1", uid=made.metadata.uid)
     assert await take(watch, 1) == [(ADDED, "a")]
     cache = served.apiserver.registries["steersman.core.v1.Pods"].cache
-    assert list(cache._watchers._groups) == [("spec.nodeName", "n1")]
+    assert list(cache.watchers._groups) == [("spec.nodeName", "n1")]
     await watch.aclose()
     await eventually(lambda: cache.count_watchers() == 0)
 
