@@ -16,7 +16,7 @@ _NOTHING = WatchSelector(name="/")
 
 
 class ObjectSetWatch:
-    """Sends the objects of the set, a bookmark, and then their changes and those of the set. Close it after use.
+    """Sends the objects of the set, a bookmark, and then changes of objects and of the set. Close it after use.
 
     Attributes:
         watcher: has the messages.

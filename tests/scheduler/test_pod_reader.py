@@ -1,4 +1,4 @@
-"""What the scheduler keeps of a pod."""
+"""The form in which the scheduler keeps a pod."""
 
 from __future__ import annotations
 
