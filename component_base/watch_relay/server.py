@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import AsyncIterator, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -30,6 +31,18 @@ LISTING_CHECK_S = 0.1
 # Changed objects that one client has not read.
 UNSENT_MAX = 20_000
 SENT_PER_TURN = 100
+
+
+def _ensure_private(directory: Path) -> None:
+    """Create a directory that only this user can enter. Callers are not authenticated, and pods may have passwords.
+
+    Raises:
+        OSError: it cannot be created, or it exists and is open to others. Its mode stays: it may be /run or /tmp.
+    """
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    found = directory.stat()
+    if found.st_mode & 0o077 or found.st_uid != os.geteuid():
+        raise PermissionError(f"other users can access {directory}; name a new directory, or one with the mode 0700")
 
 
 class _Unsent(Generic[M]):
@@ -74,9 +87,7 @@ class WatchRelay(Generic[M]):
         handler = grpc.method_handlers_generic_handler(kind.service, {"Watch": watch})
         server = GrpcServer([handler], services=[kind.service])
         try:
-            # Callers are not authenticated, and pods may have passwords in their specs.
-            directory.mkdir(mode=0o700, parents=True, exist_ok=True)  # noqa: ASYNC240
-            directory.chmod(0o700)  # noqa: ASYNC240
+            _ensure_private(directory)
             server.listen(f"unix:{socket_of(directory, kind)}", None)
         except (OSError, BindError) as error:
             log.warning("cannot relay watches; check --watch-relay-dir", kind=kind.kind, error=str(error))

@@ -131,9 +131,17 @@ async def test_a_client_gets_all_changes_without_a_watch_of_its_own(node):
 
 @with_node
 async def test_only_the_owner_can_reach_the_socket(node):
-    node.directory.mkdir(mode=0o755)
     await node.start_relay()
+    assert socket_of(node.directory, node.direct.kind).is_socket()
     assert stat.S_IMODE(node.directory.stat().st_mode) == 0o700
+
+
+@with_node
+async def test_a_directory_that_others_can_enter_is_neither_used_nor_changed(node):
+    node.directory.mkdir()
+    node.directory.chmod(0o755)
+    await node.start_relay()
+    assert (list(node.directory.iterdir()), stat.S_IMODE(node.directory.stat().st_mode)) == ([], 0o755)
 
 
 @with_node
