@@ -138,7 +138,7 @@ DEFAULT_OPTIONS = WatchOptions()
 class CacheWatcher:
     """The queue of one watch. A watcher that falls too far behind is closed, so its memory is bounded.
 
-    A large cluster has tens of thousands of idle ones, so it uses no `deque` and no `Event`, which take 700 bytes each.
+    A large cluster has thousands of idle ones, so it uses no `deque` and no `Event`, which take 700 bytes each.
     """
 
     __slots__ = (
