@@ -5,10 +5,13 @@ are made for the sample, and protect nothing.
 """
 
 import asyncio
+import base64
+import gzip
 import hashlib
 import importlib
 import inspect
 import io
+import json
 import os
 import shutil
 import socket
@@ -28,7 +31,8 @@ from steersman.core.v1.pod_pb2 import Pod
 
 CHECKOUT = Path.cwd()
 IS_FIRST_RELEASE = (CHECKOUT / "lab" / "record.py").exists()
-PACKAGES = ("steersman", "steer", "store", "nodeagent", "addons", "host", "lab", "etcd", "csi")
+HAS_UNDO = (CHECKOUT / "apiserver" / "history").exists()
+PACKAGES = ("apiserver", "steersman", "steer", "store", "nodeagent", "addons", "host", "lab", "etcd", "csi")
 NOW = datetime.now(UTC)
 LAB_ROOT = Path("/var/lib/steersman/lab")
 
@@ -192,7 +196,8 @@ def backup(out, scratch):
         mock.patch("host.archive.snapshot_store", lambda snapshot, *_: steer_store("snapshot", snapshot)),
         mock.patch.multiple(host.backup, FILE=file, PKI=made.pki, REGISTRIES=scratch / "registries.yaml"),
     ):
-        lab.backup.save(made, out / "lab.backup")
+        takes_settings = "settings" in inspect.signature(lab.backup.save).parameters
+        lab.backup.save(*(lab.state_file.read(made) if takes_settings else [made]), out / "lab.backup")
         host.backup.save(write_machine(file), out / "machine.backup")
 
 
@@ -316,10 +321,101 @@ def image_cache(out, _scratch):
             thread.join()
 
 
+# --- backups and undo ---------------------------------------------------------------------------------------------
+
+
+def deleted_volumes(out, _scratch):
+    from addons.local_volumes.deleted import DeletedVolumes
+    from addons.local_volumes.records import Record, Records, id_of
+
+    volumes = Records(out / "volumes")
+    volume = Record(id_of("pv-1"), "pv-1", 2**20, "ext4", 2**20, "", 1.5, 2**20)
+    volumes.create(volume, lambda image: image.write_text("volume"))
+    DeletedVolumes(out / "deleted", volumes).keep(volume.id, "shop", "data", "uid-data", now_s=2.5, keep_s=1e10)
+
+
+async def fill_shop(api):
+    """Create the namespace shop with a Secret that was changed, a Service, and a claim that is bound."""
+    await api.namespaces.apply({"metadata": {"name": "shop"}}, field_manager="steer")
+    place = {"name": "data", "namespace": "shop"}
+    for password in ("first", "second"):
+        await api.secrets.apply({"metadata": place, "stringData": {"password": password}}, field_manager="steer")
+    service = {"clusterIP": "10.96.0.78", "ports": [{"port": 80}]}
+    await api.services.apply({"metadata": place, "spec": service}, field_manager="steer")
+    common = {"accessModes": ["ReadWriteOnce"], "storageClassName": "local"}
+    volume = {**common, "capacity": {"storage": "48Mi"}, "hostPath": {"path": "/srv/data"}}
+    await api.persistentvolumes.apply({"metadata": {"name": "pv-1"}, "spec": volume}, field_manager="steer")
+    claim = {**common, "resources": {"requests": {"storage": "50M"}}}
+    await api.persistentvolumeclaims.apply({"metadata": place, "spec": claim}, field_manager="steer")
+    return await api.persistentvolumeclaims.wait("data", lambda it: it.status.phase == "Bound", namespace="shop")
+
+
+async def history(out, _scratch):
+    """Write the store of a cluster whose namespace shop was deleted."""
+    from steer.undo import history_client
+    from steersman import testing
+    from steersman.history.v1.history_pb2 import ListChangesRequest
+
+    from apiserver.storage.memory import MemoryStorage
+
+    storage = MemoryStorage()
+    with mock.patch("apiserver.testing.MemoryStorage", lambda **_: storage):
+        async with testing.control_plane("apiserver", "controllers") as plane:
+            await fill_shop(plane.api)
+            await plane.api.namespaces.delete("shop")
+            await plane.api.namespaces.wait("shop", lambda it: it is None)
+            await history_client.list_changes(plane.api, ListChangesRequest(wait_for_others=True))
+            items = sorted((await storage.list("/")).items, key=lambda item: item.revision)
+            store = {item.key: base64.b64encode(item.value).decode() for item in items}
+            text = json.dumps({"time": plane.clock.now().isoformat(), "store": store})
+    (out / "store.json.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
+
+
+async def backup_repository(out, scratch):
+    """Write a repository with the backup monday of the namespace shop, and the status of its Backup."""
+    from steersman import testing
+
+    from addons.backup import plan
+    from addons.backup.model import MoverPaths
+    from addons.backup.mover import tasks
+
+    paths = MoverPaths(out / "secret", out / "repository", scratch)
+    data = scratch / "shop" / "data"
+    for directory in (paths.secret, paths.repository, data):
+        directory.mkdir(parents=True)
+    (paths.secret / "password").write_text("sample")
+    (data / "rows").write_text("committed")
+    (data / "link").symlink_to("rows")
+    with (data / "sparse").open("wb") as file:
+        file.seek(64 * 2**20)
+        file.write(b"end")
+
+    async def move(action, **fields):
+        repository = {"secretName": "restic", "directory": "/mnt/backups"}
+        task = {"action": action, "repository": repository, "backup": "monday", "uid": "uid-monday", **fields}
+        result = await asyncio.to_thread(tasks.perform, task, paths)
+        assert "error" not in result, result
+        return result
+
+    loop = asyncio.get_running_loop()
+    async with testing.control_plane("apiserver", "controllers") as plane:
+        [claim] = plan.claims_to_back_up([await fill_shop(plane.api)], [])
+
+        def with_api(work):
+            return asyncio.run_coroutine_threadsafe(work(plane.api), loop).result()
+
+        with mock.patch.object(tasks, "_with_api", with_api):
+            objects = (await move("save-objects", namespaces=["shop"]))["objects"]
+    claims = (await move("backup", claims=[{**claim, "method": "Snapshot", "phase": "Completed"}]))["claims"]
+    await move("write-index", claims=claims, objects=objects["snapshot"])
+    (out / "status.json").write_text(json.dumps({"phase": "Completed", "objects": objects, "claims": claims}))
+
+
 FIRST_WRITERS = (store_log, store_snapshot, client_configuration, lab_state)
 LATER_WRITERS = (
     *(store_export, chart_release, virtual_lab, machine_settings, backup, checkpoints, device_allocations),
     *(volume_records, log_archive, log_export_positions, local_volumes, image_cache),
+    *((deleted_volumes, history, backup_repository) if HAS_UNDO else ()),
 )
 
 

@@ -101,8 +101,13 @@ def static_pod():
         return None
     text, path = (HERE / "static_pod.yaml").read_text(), Path("/etc/steersman/manifests/static.yaml")
     folder = ManifestFolder(path.parent, "n1", RealClock(), period_s=1, on_problem=sys.exit)
+    real_open = Path.open
+
+    def open_sample(file, *arguments, **options):
+        return real_open(HERE / "static_pod.yaml" if file == path else file, *arguments, **options)
+
     # The path is part of the UID.
-    with mock.patch.object(Path, "read_text", lambda _: text):
+    with mock.patch.object(Path, "open", open_sample):
         read = folder._read_file(path, (0, 0, 0), None)
     assert not read.problems, read.problems
     return {"manifest": text, "path": str(path), "uid": read.pods[0].metadata.uid}
