@@ -9,3 +9,5 @@ TOPOLOGY = "topology.local.steersman/node"
 KEEP_HOURS = "steersman.io/keep-deleted-hours"
 # On a node: a request to delete kept data. The value is "*", NAMESPACE or NAMESPACE/CLAIM.
 PURGE = "steersman.io/purge-deleted-volumes"
+# On a VolumeSnapshot, with the value "true": it reserves no space, and is destroyed if the volumes need its space.
+TEMPORARY = "steersman.io/temporary"
