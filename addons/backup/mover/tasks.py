@@ -12,7 +12,7 @@ import os
 from collections.abc import Awaitable, Callable, Sequence
 from typing import IO, TYPE_CHECKING, TypeVar
 
-from addons.backup.model import Index, MoverPaths, MoverResult, Objects, StepFailed, Task
+from addons.backup.model import LIVE, Claim, Index, MoverPaths, MoverResult, Objects, StepFailed, Task
 from addons.backup.mover import volumes
 from addons.backup.mover.restic import Restic
 
@@ -39,14 +39,15 @@ def perform(task: Task, paths: MoverPaths, show: Show = lambda _: None) -> Mover
                 restic.run("unlock")
                 return {"repositoryId": repository_id, "objects": _save_objects(restic, task)}
             case "backup":
-                return {"claims": [volumes.back_up(restic, _tags(task), each, paths, show) for each in task["claims"]]}
+                return {"claims": [_back_up(restic, task, each, paths, show) for each in task["claims"]]}
             case "write-index":
                 _write_index(restic, task)
             case "read-index":
                 return _read_index(restic, task)
             case "restore":
                 for claim in task["claims"]:
-                    volumes.restore(restic, claim, paths, show)
+                    saved = volumes.SavedData(claim["snapshot"], claim.get("bytes", 0))
+                    volumes.restore(restic, _mounted(claim, paths), saved, show)
             case "restore-objects":
                 return {"objects": _restore_objects(restic, task, show)}
             case "forget":
@@ -76,6 +77,17 @@ def _open(restic: Restic, task: Task, paths: MoverPaths) -> str:
             "or create the BackupRepository again to accept this one"
         )
     return found
+
+
+def _mounted(claim: Claim, paths: MoverPaths) -> volumes.MountedClaim:
+    is_block = claim.get("volumeMode") == "Block"
+    is_live = claim.get("method") == LIVE
+    return volumes.MountedClaim(claim["namespace"], claim["name"], paths.of(claim), is_block, is_live)
+
+
+def _back_up(restic: Restic, task: Task, claim: Claim, paths: MoverPaths, show: Show) -> Claim:
+    saved = volumes.back_up(restic, _tags(task), _mounted(claim, paths), show)
+    return {**claim, "snapshot": saved.snapshot, "bytes": saved.size_bytes}
 
 
 def _tags(task: Task) -> list[str]:
