@@ -31,6 +31,16 @@ fail() {
     exit 1
 }
 
+# The SDK's file_tree.remove is not installed yet. rm alone would enter a bind mount of the same disk.
+remove_tree() {
+    for tree in "$@"; do
+        real=$(realpath -m "$tree" | sed 's/\\/\\134/g; s/ /\\040/g')
+        mounted=$(cut -d ' ' -f 5 /proc/self/mountinfo | sed 's|.*| &/|' | grep -aF " $real/" | head -n 1)
+        [ -z "$mounted" ] || fail "cannot delete $tree:${mounted%/} is still mounted; unmount it, and run $0 again"
+        rm -rf --one-file-system "$tree"
+    done
+}
+
 step() {
     text=$1
     shift
@@ -75,7 +85,7 @@ switch() {
     # After a power cut the new name must not lead to empty files.
     sync -f $NEXT
     trap '' INT TERM HUP
-    rm -rf $PREVIOUS
+    remove_tree $PREVIOUS
     [ ! -e $TARGET ] || mv -T $TARGET $PREVIOUS
     mv -T $NEXT $TARGET
     mkdir -p "${COMMAND%/*}"
@@ -106,10 +116,10 @@ mkdir -p "${TARGET%/*}"
 exec 9<"${TARGET%/*}"
 flock -n 9 || fail "another install.sh is running; wait until it has ended"
 work=$(mktemp -d)
-trap 'rm -rf "$work" $NEXT' EXIT
+trap 'remove_tree "$work" $NEXT' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
-rm -rf $NEXT
+remove_tree $NEXT
 
 packages $wanted python3-venv
 

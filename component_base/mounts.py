@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import ctypes
-import errno
 import os
 import stat
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 
+from steersman._base.mount_table import below as below
+from steersman._base.mount_table import entries
+from steersman._base.mount_table import unmount as unmount
+
 MS_RDONLY = 0x1
 MS_NOSUID = 0x2
 MS_NODEV = 0x4
 MS_REMOUNT = 0x20
 MS_BIND = 0x1000
-MNT_DETACH = 0x2
-UMOUNT_NOFOLLOW = 0x8
 # Mount options that are flags of the system call: bits to clear and bits to set. The others go to the file system.
 _OPTIONS = {
     "defaults": (0, 0),
@@ -99,19 +100,6 @@ def bind(source: str, target: Path, *, read_only: bool = False) -> None:
             raise
 
 
-def unmount(target: Path, *, lazy: bool = True) -> None:
-    """Unmount; by default even while in use. A missing mount is not an error.
-
-    Raises:
-        OSError: the system call failed; EBUSY if it is in use and `lazy` is False.
-    """
-    try:
-        _check(_libc().umount2(os.fsencode(target), UMOUNT_NOFOLLOW | (MNT_DETACH if lazy else 0)), target)
-    except OSError as error:
-        if error.errno not in (errno.EINVAL, errno.ENOENT):
-            raise
-
-
 def is_mount(path: Path) -> bool:
     """Return whether another file system, or a device, is mounted at a path."""
     try:
@@ -121,30 +109,17 @@ def is_mount(path: Path) -> bool:
         return False
 
 
-def below(folder: Path) -> list[Path]:
-    """Return the mount points at and below a directory, deepest first."""
-    prefix = f"{folder}/"
-    found: list[Path] = []
-    for line in Path("/proc/self/mountinfo").read_text().splitlines():
-        target = _unescaped(line.split(" ", 5)[4])
-        if target == folder or str(target).startswith(prefix):
-            found.append(target)
-    return found[::-1]
-
-
 def of_device(number: int) -> list[Path]:
     """Return where the file system of a device is mounted, the oldest mount first."""
     wanted = f"{os.major(number)}:{os.minor(number)}"
-    lines = (line.split(" ", 5) for line in Path("/proc/self/mountinfo").read_text().splitlines())
-    return [_unescaped(words[4]) for words in lines if words[2] == wanted]
+    return [Path(each.target) for each in entries() if each.device == wanted]
 
 
 def of_file(path: Path) -> list[Path]:
     """Return where a file, such as a device, is bind-mounted."""
     number = path.stat().st_dev
     wanted = f"{os.major(number)}:{os.minor(number)}"
-    lines = (line.split(" ", 5) for line in Path("/proc/self/mountinfo").read_text().splitlines())
-    return [_unescaped(words[4]) for words in lines if words[2] == wanted and Path(words[3]).name == path.name]
+    return [Path(each.target) for each in entries() if each.device == wanted and Path(each.root).name == path.name]
 
 
 def sync(target: Path) -> None:
@@ -158,8 +133,3 @@ def sync(target: Path) -> None:
         _check(_libc().syncfs(descriptor), target)
     finally:
         os.close(descriptor)
-
-
-def _unescaped(path: str) -> Path:
-    """Return a path of mountinfo, where spaces are written as "\\040"."""
-    return Path(os.fsdecode(path.encode().decode("unicode_escape").encode("latin-1")))

@@ -7,12 +7,11 @@ from __future__ import annotations
 
 import re
 import shutil
-import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman.server.pki import Authority, AuthorityError, write_private
 from typing_extensions import override
 
@@ -163,8 +162,8 @@ class Store(Part):
     def install(self, places: Places, extracted: Path) -> None:
         for member in places.members:
             atomic_file.make_directory(member.data.parent, 0o700)
-            shutil.move(extracted / f"member-{member.name}", member.data)
-            # The move is a copy if the machine has a disk of its own.
+            # A copy, because the machine may have a disk of its own.
+            shutil.copytree(extracted / f"member-{member.name}", member.data)
             atomic_file.sync_tree(member.data)
             atomic_file.sync_directory(member.data.parent)
 
@@ -179,7 +178,7 @@ def save(places: Places, file: Path) -> int:
         BackupError: the store does not answer, or the backup could not be read back.
         OSError: the file cannot be written, or exists.
     """
-    with tempfile.TemporaryDirectory(prefix="sb") as directory:
+    with file_tree.temporary_directory(prefix="sb") as directory:
         scratch = Path(directory)
         files = {name: path for part in PARTS for name, path in part.collect(places, scratch).items()}
         return archive.write(file, files, lambda written: _prepare(written, places, scratch / "read"))
@@ -197,14 +196,13 @@ def restore(file: Path, places: Places, scratch: Path) -> None:
         BackupError: the file is not a backup, or damaged. Then nothing was written.
         OSError: a file cannot be read or written.
     """
-    if scratch.exists():
-        shutil.rmtree(scratch)
+    file_tree.remove(scratch)
     try:
         _prepare(file, places, scratch)
         for part in PARTS:
             part.install(places, scratch)
     finally:
-        shutil.rmtree(scratch, ignore_errors=True)
+        file_tree.remove(scratch)
 
 
 def _prepare(file: Path, places: Places, extracted: Path) -> None:

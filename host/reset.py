@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shutil
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from steersman import config, errors
+from steersman._base import file_tree, mount_table
 from steersman._base.formats import UnsupportedFormat
 from steersman.client import connect
 from steersman.config import ConfigError
@@ -113,25 +113,43 @@ async def delete_node(chosen: MachineSettings, others: Sequence[str]) -> list[st
     return []
 
 
-def delete_data() -> None:
-    """Delete files, rules and devices. Idempotent."""
+def delete_data() -> list[str]:
+    """Delete files, rules and devices; return the places behind links and mounts whose files stay. Idempotent.
+
+    Raises:
+        OSError: a mount or a file cannot be removed.
+    """
     with suppress(CommandFailed):
         run(*common_flags.volumes_cleanup(MachineSettings("", "127.0.0.1").machine.volumes))
-    _unmount_below(HOME, SOCKETS)
+    kept = _release_relocated()
     with suppress(CommandFailed):
         run(sys.executable, "-m", "netproxy", "--cleanup")
     for words in _LINKS:
         with suppress(CommandFailed):
             run("ip", *words)
     for folder in (HOME, RESTORING, SHUTDOWN, SOCKETS, PKI):
-        if folder.exists():
-            shutil.rmtree(folder)
+        file_tree.remove(folder)
     for file in (FILE, REGISTRIES):
         file.unlink(missing_ok=True)
     for folder in (MANIFESTS, FILE.parent, HOME.parent):
         # They stay if there is anything else in them.
         with suppress(OSError):
             folder.rmdir()
+    return kept
+
+
+def _release_relocated() -> list[str]:
+    """Return the data directories that a link or a mount has replaced. They may hold other files too."""
+    places = []
+    for folder in (PKI, HOME, *sorted(HOME.glob("*"))):
+        if folder.is_symlink() and folder.is_dir():
+            places.append(str(folder.resolve()))
+        elif folder.resolve() in mount_table.below(folder):
+            places.append(f"the file system that was mounted at {folder}")
+    # The user will delete these places with rm, which would enter the mounts of pods.
+    for folder in (*HOME.glob("nodeagent/*"), *HOME.glob("containerd-state/*")):
+        mount_table.unmount_below(folder)
+    return places
 
 
 def _delete_containers(socket: Path) -> None:
@@ -140,13 +158,6 @@ def _delete_containers(socket: Path) -> None:
         for task in run(*ctr, "task", "list", "--quiet").split():
             with suppress(CommandFailed):
                 run(*ctr, "task", "delete", "--force", task)
-
-
-def _unmount_below(*folders: Path) -> None:
-    mounts = [Path(line.split()[4]) for line in Path("/proc/self/mountinfo").read_text().splitlines()]
-    for mount in sorted(mounts, key=lambda path: len(path.parts), reverse=True):
-        if any(mount.is_relative_to(folder) for folder in folders):
-            run("umount", "--lazy", mount)
 
 
 def has_remains() -> bool:

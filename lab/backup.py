@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import shutil
 from dataclasses import replace
 from pathlib import Path
+
+from steersman._base import file_tree
 
 from host import archive, backup_parts
 from host.archive import BackupError
@@ -61,6 +62,6 @@ def unpack(file: Path, new: Lab) -> tuple[Lab, ClusterSettings]:
         backup_parts.restore(file, _places(lab, settings), lab.home / "restoring")
         state_file.write(lab, settings)
     except BaseException:
-        shutil.rmtree(lab.home)
+        file_tree.remove(lab.home)
         raise
     return lab, settings

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shutil
 from contextlib import suppress
 from pathlib import Path
 
 from steersman import config
+from steersman._base import file_tree
 
 from host.subprocesses import CommandFailed
 from lab import network
@@ -38,10 +38,8 @@ def take_down(lab: Lab, client_config: Path, *, grace_s: float = 5.0) -> bool:
         network.remove(namespace)
     with suppress(CommandFailed):
         volumes.release(lab.home, only_devices=True)
-    process_tree.unmount_below(lab.home)
     process_tree.remove_cgroups(lab.cgroup)
-    if lab.home.exists():
-        shutil.rmtree(lab.home)
+    file_tree.remove(lab.home)
     with suppress(config.ConfigError):
         config.remove(client_config, lab.name)
     return something

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import re
-import shutil
 from pathlib import Path
 
-from steersman._base import atomic_file, formats
+from steersman._base import atomic_file, file_tree, formats
 
 from host.subprocesses import CommandFailed, run
 from lab import state_file
@@ -53,14 +52,14 @@ class Snapshots:
         state_file.format_version(self._folder / name / "lab.json")
         formats.check_directory(self._folder / name, formats.VIRTUAL_LAB)
         copy = self._folder / ".restored"
-        shutil.rmtree(copy, ignore_errors=True)
+        file_tree.remove(copy)
         self._copy(list((self._folder / name).iterdir()), copy)
         wanted = {each.name for each in copy.iterdir()}
         for old in self._home.iterdir():
             if old == self._folder:
                 continue
             if old.is_dir():
-                shutil.rmtree(old)
+                file_tree.remove(old)
             elif old.name not in wanted:
                 old.unlink()
         # Files are replaced: without the state file, the lab would be unknown after an interruption.
@@ -71,7 +70,7 @@ class Snapshots:
     def delete(self, name: str) -> None:
         """Delete a snapshot. Raises DriverError if there is none."""
         self._check(name)
-        shutil.rmtree(self._folder / name)
+        file_tree.remove(self._folder / name)
 
     def _check(self, name: str) -> None:
         if name not in self.names():
@@ -81,7 +80,7 @@ class Snapshots:
     def _copy(self, files: list[Path], target: Path) -> None:
         """Copy files to a folder, which appears when it is complete."""
         fresh = target.with_name(f".{target.name}.new")
-        shutil.rmtree(fresh, ignore_errors=True)
+        file_tree.remove(fresh)
         fresh.mkdir(mode=0o700, parents=True)
         try:
             # Holes in disks stay holes.
@@ -89,6 +88,6 @@ class Snapshots:
             run(*copy, *files, timeout_s=COPY_TIMEOUT_S)
             run("sync", "--file-system", fresh, timeout_s=COPY_TIMEOUT_S)
         except CommandFailed:
-            shutil.rmtree(fresh)
+            file_tree.remove(fresh)
             raise
         atomic_file.rename(fresh, target)

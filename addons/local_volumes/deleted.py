@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import json
-import shutil
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman._base.log import get_logger
 
 from addons.local_volumes.records import Record, Records, allocated_bytes, id_of, is_id, remove_tree
@@ -60,7 +59,7 @@ class DeletedVolumes:
         atomic_file.make_directory(folder, 0o700)
         for path in folder.iterdir():
             if not is_id(path.name):
-                shutil.rmtree(path)
+                file_tree.remove(path)
                 continue
             try:
                 self._known[path.name] = Tombstone(**json.loads((path / _TOMBSTONE).read_text()))

@@ -6,13 +6,12 @@ import fcntl
 import json
 import os
 import re
-import shutil
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from hashlib import sha256
 from pathlib import Path
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman._base.log import get_logger
 
 log = get_logger(__name__)
@@ -77,7 +76,7 @@ class Records:
                 except (OSError, ValueError, TypeError) as error:
                     log.error("cannot read the record of a volume, leaving its data", path=str(path), error=str(error))
             elif path.name.startswith(_UNFINISHED):
-                shutil.rmtree(path)
+                file_tree.remove(path)
 
     def get(self, identifier: str) -> Record | None:
         """Return a record; None if it does not exist."""
@@ -94,14 +93,14 @@ class Records:
     def create(self, record: Record, fill: Callable[[Path], None]) -> None:
         """Create a volume or snapshot, whose image `fill` writes."""
         fresh = self._folder / f"{_UNFINISHED}{record.id}"
-        shutil.rmtree(fresh, ignore_errors=True)
+        file_tree.remove(fresh)
         fresh.mkdir(mode=0o700)
         try:
             fill(fresh / "image")
             (fresh / "record").write_text(_encode(record))
             atomic_file.publish(fresh, self._folder / record.id)
         except BaseException:
-            shutil.rmtree(fresh, ignore_errors=True)
+            file_tree.remove(fresh)
             raise
         self._known[record.id] = record
 
@@ -139,9 +138,9 @@ class Records:
 def remove_tree(folder: Path) -> None:
     """Delete a directory as a whole. A killed driver leaves it complete, or under a name that is not an ID."""
     doomed = folder.with_name(f"{_UNFINISHED}{folder.name}")
-    shutil.rmtree(doomed, ignore_errors=True)
+    file_tree.remove(doomed)
     atomic_file.rename(folder, doomed)
-    shutil.rmtree(doomed)
+    file_tree.remove(doomed)
 
 
 def allocated_bytes(path: Path) -> int:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 import socket
-import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman.core.v1.volume_pb2 import NFSVolumeSource
 
 from addons.nfs_volumes.volume import Volume
@@ -62,21 +61,13 @@ class Directories:
     def delete(self, volume: Volume) -> None:
         """Delete the directory of a volume with its files. Symbolic links are not followed. Idempotent."""
         with self._opened(volume) as export:
-            # shutil.rmtree is recursive, and fails in a tree that a pod has made deep enough.
-            command = ["rm", "-rf", "--one-file-system", "--", volume.directory]
-            with subprocess.Popen(
-                command, cwd=f"/proc/self/fd/{export}", pass_fds=[export], stderr=subprocess.PIPE
-            ) as process:
-                assert process.stderr is not None
-                # There may be a line for each of millions of files.
-                first_error = process.stderr.readline(500).decode(errors="replace").strip()
-                while process.stderr.read(65536):
-                    pass
-        if process.returncode != 0:
-            raise OSError(
-                f"cannot delete the directory {volume.directory} in {volume.export}: {first_error}; "
-                f"{_PERMISSIONS}, or delete the directory on the server"
-            )
+            try:
+                file_tree.remove(Path(volume.directory), dir_fd=export)
+            except OSError as error:
+                raise OSError(
+                    f"cannot delete the directory {volume.directory} in {volume.export}: {str(error)[:500]}; "
+                    f"{_PERMISSIONS}, or delete the directory on the server"
+                ) from error
 
     @contextmanager
     def _opened(self, volume: Volume) -> Iterator[int]:

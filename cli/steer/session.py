@@ -80,11 +80,12 @@ def _with_kustomization(ctx: click.Context, _param: click.Parameter, filenames: 
         return filenames
     if filenames:
         raise CommandError("-k cannot be combined with -f", USAGE)
-    import tempfile
+
+    from steersman._base import file_tree
 
     from steer.selection.kustomization import write_kustomization
 
-    return (write_kustomization(directory, ctx.find_root().with_resource(tempfile.TemporaryDirectory())),)
+    return (write_kustomization(directory, ctx.find_root().with_resource(file_tree.temporary_directory())),)
 
 
 def parse_duration(text: str) -> float:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from steer.errors import CommandError, report_errors
+from steersman._base.mount_table import StillMounted
 
 from host.errors import ClusterError
 
@@ -18,3 +19,5 @@ def explained() -> Iterator[None]:
             yield
         except ClusterError as error:
             raise CommandError(f"{error.heading}{error}") from error
+        except StillMounted as error:
+            raise CommandError(str(error)) from error

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import click
+from steer.errors import CommandError
 
 from host.commands.errors import explained
 
@@ -49,8 +50,16 @@ def reset(ctx: click.Context, yes: bool) -> None:
             with progress.step("leaving the cluster"), asyncio.Runner() as runner:
                 warnings += runner.run(resetting.delete_node(known, others))
         with progress.step("deleting data"):
-            resetting.delete_data()
+            try:
+                kept = resetting.delete_data()
+            except OSError as error:
+                raise CommandError(f"cannot delete the data of this machine: {error}") from error
         for warning in warnings:
             click.echo(f"warning: {warning}", err=True)
         if known is not None:
             config.remove(config_path(ctx), known.cluster.name)
+        if kept:
+            raise CommandError(
+                f"this machine has left its cluster, but data of the cluster stays in {', '.join(kept)}: "
+                "steer reset deletes nothing behind a link or a mount in its directories; delete the data there"
+            )

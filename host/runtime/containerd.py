@@ -21,7 +21,7 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman.server.pki import write_private
 
 from host.machine import Machine
@@ -286,7 +286,7 @@ def write_registries(node: Machine, registries: Registries) -> None:
         atomic_file.write(folder / name / "hosts.toml", text)
     for old in folder.iterdir():
         if old.name not in wanted:
-            shutil.rmtree(old)
+            file_tree.remove(old)
 
 
 def hosts_files(registries: Registries) -> dict[str, str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import click
 from steer.errors import CommandError
+from steersman._base import file_tree
 
 from host.commands.errors import explained
 from lab.commands.cluster import existing
@@ -104,7 +104,7 @@ def _archive(source: str, lab: Lab, progress: Progress) -> Iterator[Path]:
     if Path(source).is_file():
         yield Path(source)
         return
-    with tempfile.TemporaryDirectory(dir=lab.home) as folder:
+    with file_tree.temporary_directory(parent=lab.home) as folder:
         archive = Path(folder) / "image.tar"
         with progress.step(f"exporting {source} from Docker"):
             _save(source, archive)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from steersman._base import file_tree
 from typing_extensions import override
 
 from host.machine import Machine
@@ -173,9 +173,8 @@ class NetnsDriver(LocalDriver):
             network.remove(node.namespace)
             with suppress(CommandFailed):
                 volumes.release(node.home, only_devices=True)
-            process_tree.unmount_below(node.home)
             process_tree.remove_cgroups(f"{self._lab.cgroup}/{node.name}")
-            shutil.rmtree(node.home, ignore_errors=True)
+            file_tree.remove(node.home)
 
     @override
     def _running(self) -> list[str]:

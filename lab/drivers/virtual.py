@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import time
 from abc import abstractmethod
 from collections.abc import Sequence
@@ -19,7 +18,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from steersman import config as client_config
-from steersman._base import atomic_file, formats
+from steersman._base import atomic_file, file_tree, formats
 from steersman.client import connect
 from steersman.server.pki import write_private
 from typing_extensions import override
@@ -353,7 +352,7 @@ class VirtualDriver(LocalDriver, RemoteDriver):
             process.cut(removed)
             self._resize(replace(self._lab, count=self._lab.count - 1))
             self._record()
-            shutil.rmtree(removed.home)
+            file_tree.remove(removed.home)
 
     def _resize(self, lab: Lab) -> None:
         self._lab = lab

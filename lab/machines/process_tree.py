@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -12,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from steersman._base import transport
+from steersman._base import file_tree, transport
 
 from host.machine import Machine
 from host.subprocesses import CommandFailed
@@ -84,7 +83,7 @@ class Launcher:
             CommandFailed: there is no memory or no right for it.
         """
         # Clear what a reboot clears: container state and sockets of dead processes.
-        shutil.rmtree(machine.home / "containerd-state", ignore_errors=True)
+        file_tree.remove(machine.home / "containerd-state")
         machine.supervisor_socket.unlink(missing_ok=True)
         machine.containerd_socket.unlink(missing_ok=True)
         inherited = {
@@ -253,10 +252,3 @@ def _remove_tree(top: Path) -> bool:
         except OSError:
             return False
     return True
-
-
-def unmount_below(folder: Path) -> None:
-    """Unmount all mounts below a directory in this mount namespace."""
-    mounts = [line.split()[4] for line in Path("/proc/self/mountinfo").read_text().splitlines()]
-    for mount in sorted((m for m in mounts if m.startswith(f"{folder}/")), key=len, reverse=True):
-        subprocess.run(["umount", "--lazy", mount], capture_output=True, check=False)

@@ -9,13 +9,12 @@ import fcntl
 import hashlib
 import json
 import os
-import shutil
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 
 from host.progress import Progress
 from host.subprocesses import CommandFailed, run
@@ -155,13 +154,13 @@ def _stored(directory: Path, fill: Callable[[Path], None]) -> Image:
             fcntl.flock(lock, fcntl.LOCK_EX)
         if not directory.exists():
             fresh = directory.with_name(".new")
-            shutil.rmtree(fresh, ignore_errors=True)
+            file_tree.remove(fresh)
             fresh.mkdir()
             try:
                 fill(fresh)
                 atomic_file.publish(fresh, directory)
             finally:
-                shutil.rmtree(fresh, ignore_errors=True)
+                file_tree.remove(fresh)
     return Image(directory)
 
 

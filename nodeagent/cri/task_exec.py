@@ -13,12 +13,12 @@ import fcntl
 import os
 import secrets
 import signal
-import tempfile
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 
 import structlog
+from steersman._base import file_tree
 
 from nodeagent.cri import tasks
 from nodeagent.cri.channel import RuntimeChannel
@@ -106,7 +106,7 @@ class TaskCommand:
         with ExitStack() as cleanup:
             cleanup.callback(self._close_input)
             # The FIFOs need names only until both sides have opened them.
-            with tempfile.TemporaryDirectory(prefix="exec-", dir=directory) as name:
+            with file_tree.temporary_directory(prefix="exec-", parent=directory) as name:
                 fifos = [Path(name, each) for each in ("stdin", "stdout", "stderr")]
                 for path in fifos:
                     os.mkfifo(path, 0o600)

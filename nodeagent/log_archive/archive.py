@@ -17,7 +17,7 @@ from pathlib import Path
 
 import structlog
 import zstandard
-from steersman._base import atomic_file
+from steersman._base import atomic_file, file_tree
 from steersman._base.atomic_file import UNFINISHED
 from steersman.clock import Clock
 from steersman.core.v1.pod_pb2 import Pod
@@ -100,7 +100,10 @@ class LogArchive:
                     self.keep(folder / LABELS)
             except OSError as error:
                 log.warning("cannot keep logs of removed pod", pod=folder.name, error=str(error))
-            shutil.rmtree(folder, ignore_errors=True)
+            try:
+                file_tree.remove(folder)
+            except OSError as error:
+                log.warning("cannot delete logs of removed pod", pod=folder.name, error=str(error))
 
     async def run(self) -> None:
         """Compress new logs and delete old ones until cancelled."""
@@ -169,4 +172,5 @@ def _remove_empty(pod: Path) -> None:
         with contextlib.suppress(OSError):
             container.rmdir()
     if all(path.name == LABELS for path in pod.iterdir()):
-        shutil.rmtree(pod, ignore_errors=True)
+        with contextlib.suppress(OSError):
+            file_tree.remove(pod)

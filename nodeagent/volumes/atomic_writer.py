@@ -11,10 +11,12 @@ layout is Kubernetes', because programs watch `..data` for changes.
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
+
+from steersman._base import file_tree
 
 from nodeagent.container_files import read_head
 from nodeagent.pod.config.volume_files import FileContent
@@ -93,5 +95,6 @@ def write(volume: Path, files: Mapping[str, FileContent], now: datetime, *, grou
             entry.unlink()
     # Remove only folders of this volume, wherever the link points.
     if old.startswith("..") and "/" not in old and old not in ("..", version):
-        shutil.rmtree(volume / old, ignore_errors=True)
+        with suppress(OSError):
+            file_tree.remove(volume / old)
     return True

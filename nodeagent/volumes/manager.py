@@ -9,6 +9,9 @@ from datetime import datetime
 from pathlib import Path
 
 import cri
+from steersman._base import file_tree
+from steersman._base.log import get_logger
+from steersman._base.mount_table import StillMounted
 from steersman.core.v1.container_pb2 import Container, VolumeMount
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.volume_pb2 import EmptyDirVolumeSource, Volume
@@ -22,7 +25,9 @@ from nodeagent.pod.config import env
 from nodeagent.pod.config.container_config import TERMINATION_MESSAGE_PATH
 from nodeagent.pod.config.errors import PodConfigError
 from nodeagent.pod.config.volume_files import VolumeSources, files_of, is_projection, source_of
-from nodeagent.volumes import atomic_writer, host_paths, image_volumes, subpaths, trees
+from nodeagent.volumes import atomic_writer, host_paths, image_volumes, subpaths
+
+log = get_logger(__name__)
 
 _SETGID = 0o2000
 _PROPAGATIONS = {
@@ -221,18 +226,13 @@ class VolumeManager:
         Raises:
             VolumeError: a mount cannot be removed; no file below it is deleted.
         """
-        folder = self._folders.pod(uid)
-        if not folder.exists():
-            return
         try:
-            for target in mounts.below(folder):
-                mounts.unmount(target)
-        except OSError as error:
+            file_tree.remove(self._folders.pod(uid))
+        except StillMounted as error:
             raise VolumeError("*", str(error)) from error
-        left = mounts.below(folder)
-        if left:
-            raise VolumeError("*", f"{left[0]} is still mounted")
-        trees.remove(folder)
+        except OSError as error:
+            # An immutable file must not keep its pod terminating. Housekeeping finds the directory, and retries.
+            log.warning("cannot delete files of removed pod", uid=uid, error=str(error))
         self._locks.pop(uid, None)
 
     def known(self) -> list[str]:

@@ -15,7 +15,7 @@ from nodeagent.errors import RuntimeFailedError
 from nodeagent.paths import NodePaths
 from nodeagent.pod import local_storage
 from nodeagent.pod.local_storage import DiskUse
-from nodeagent.volumes import trees
+from nodeagent.volumes import disk_usage
 from nodeagent.workers.pod_worker import PodWorker
 
 log = structlog.get_logger(__name__)
@@ -95,7 +95,7 @@ class StorageLimits:
         names = [each.name for each in (*pod.spec.init_containers, *pod.spec.containers)]
         # Containers can also write unlimited data to /etc/hosts and their termination messages.
         others = [self._folders.hosts(metadata.uid), self._folders.termination_messages(metadata.uid)]
-        used = await trees.bytes_used([*volumes.values(), *(logs / name for name in names), *others])
+        used = await disk_usage.bytes_used([*volumes.values(), *(logs / name for name in names), *others])
         return DiskUse(
             volumes={name: used.get(path, 0) for name, path in volumes.items()},
             containers={name: used.get(logs / name, 0) + layers.get(name, 0) for name in {*names, *layers}},

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from steersman._base import file_tree
 
 from steer import session
 from steer.errors import CommandError
@@ -76,7 +76,7 @@ def command(ctx: click.Context, port: int, browser: bool, namespace: str | None)
 @contextmanager
 def _page_that_leads_to(address: str) -> Iterator[Path]:
     """Write a page that only the user can read. Command lines of browsers are visible to everybody."""
-    with tempfile.TemporaryDirectory(prefix="steer-dashboard-") as folder:
+    with file_tree.temporary_directory(prefix="steer-dashboard-") as folder:
         page = Path(folder) / "open.html"
         page.write_text(f'<!doctype html><meta charset="utf-8"><script>location.replace("{address}")</script>')
         yield page

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-import tempfile
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
+from steersman._base import file_tree
 from steersman.client import Api
 
 from steer import session
@@ -130,7 +130,10 @@ def _by_ourselves(states: list[tuple[str, str, str]]) -> int:
 
 def _with_program(program: str, states: list[tuple[str, str, str]]) -> int:
     """Run the diff program on two directories; return its exit code."""
-    with tempfile.TemporaryDirectory(prefix="LIVE-") as live, tempfile.TemporaryDirectory(prefix="MERGED-") as wanted:
+    with (
+        file_tree.temporary_directory(prefix="LIVE-") as live,
+        file_tree.temporary_directory(prefix="MERGED-") as wanted,
+    ):
         for name, before, after in states:
             if before:
                 Path(live, name).write_text(before, encoding="utf-8")

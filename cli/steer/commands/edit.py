@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+from steersman._base import file_tree
 from steersman.client import Api
 
 from steer import session
@@ -149,7 +150,7 @@ def open_editor(text: str, fmt: str) -> str:
         CommandError: the editor cannot be started, or exits with an error.
     """
     editor = next((os.environ[name] for name in EDITORS if os.environ.get(name)), DEFAULT_EDITOR)
-    with tempfile.TemporaryDirectory(prefix="steer-edit-") as folder:
+    with file_tree.temporary_directory(prefix="steer-edit-") as folder:
         path = Path(folder, f"object.{fmt}")
         path.write_text(text, encoding="utf-8")
         try:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from steersman._base import file_tree
 from steersman._yaml.text import dump, load
 
 from steer.errors import CommandError
@@ -112,7 +113,7 @@ class Helm:
         described = load(self._run("show", "chart", *chart))
         view.announce(self._run("show", "crds", *chart))
         named = ["--", release, reference.chart]
-        with tempfile.TemporaryDirectory() as folder:
+        with file_tree.temporary_directory() as folder:
             value_flags = values_files.with_copies(reference.value_flags, Path(folder))
             if former_values != "{}":
                 former = Path(folder, "former.yaml")
@@ -147,7 +148,7 @@ class Helm:
         """Return the merged values that flags set."""
         if not flags:
             return "{}"
-        with tempfile.TemporaryDirectory() as folder:
+        with file_tree.temporary_directory() as folder:
             Path(folder, "Chart.yaml").write_text(_EMPTY_CHART)
             return json.dumps(self._install_data(*flags, "--", "values", folder).get("config") or {})
 

@@ -14,13 +14,13 @@ the file works with it.
 
 from __future__ import annotations
 
-import tempfile
 from pathlib import Path
 from typing import Any, cast
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet
 
 from steersman import kinds
+from steersman._base import file_tree
 from steersman._crd_descriptors import service_names
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import CustomKind, kinds_of
@@ -124,7 +124,7 @@ def _compile(source: str, name: str) -> FileDescriptorProto:
     except ImportError:
         raise ProtoError(f"{name}: proto files need the Python package grpcio-tools") from None
     api = Path(__file__).parent.parent / "_descriptors.binpb"
-    with tempfile.TemporaryDirectory() as folder:
+    with file_tree.temporary_directory() as folder:
         # The compiler writes its errors to standard error, with this name.
         file = Path(name).name
         (Path(folder) / file).write_text(source, encoding="utf-8")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import os
 import ssl
-import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -14,6 +13,8 @@ from typing import Any, Self
 
 import grpc
 from typing_extensions import override
+
+from steersman._base import file_tree
 
 
 class TLSFileError(Exception):
@@ -263,7 +264,7 @@ def _as_file(source: Path | bytes) -> Iterator[Path]:
         yield source
         return
     if not hasattr(os, "memfd_create"):
-        with tempfile.TemporaryDirectory(prefix="steersman-") as directory:
+        with file_tree.temporary_directory(prefix="steersman-") as directory:
             path = Path(directory, "pem")
             path.write_bytes(source)
             yield path

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-import tempfile
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import datetime
@@ -12,6 +11,7 @@ from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 
+from steersman._base import file_tree
 from steersman._base.retry import JITTER
 from steersman.client import Api, connect
 from steersman.clock import Clock, use_clock
@@ -96,7 +96,7 @@ async def control_plane(
     seed = random.SystemRandom().getrandbits(32) if seed is None else seed
     wanted = [name for name in services or SERVICES if name != "apiserver"]
     async with AsyncExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="steersman-")))
+        folder = Path(stack.enter_context(file_tree.temporary_directory(prefix="steersman-")))
         place = Environment.create(folder, VirtualClock(loop, start), random.Random(seed))
         use_clock(place.clock)
         stack.callback(setattr, SharedObjects, "detector", SharedObjects.detector)

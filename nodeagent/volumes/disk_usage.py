@@ -1,22 +1,14 @@
-"""Removal and measurement of directory trees with coreutils.
+"""Measurement of directory trees with coreutils.
 
 A container can nest directories deeper than Python's recursion limit and the agent's file descriptors allow, and
-replace a directory with a symbolic link at any time. `rm` and `du` handle both.
+replace a directory with a symbolic link at any time. `du` handles both.
 """
 
 from __future__ import annotations
 
 import asyncio
-import subprocess
 from collections.abc import Iterable
 from pathlib import Path
-
-
-def remove(folder: Path) -> None:
-    """Remove a directory tree without crossing mount points. Files that cannot be deleted stay."""
-    subprocess.run(
-        ["rm", "-rf", "--one-file-system", "--", folder], stdin=subprocess.DEVNULL, capture_output=True, check=False
-    )
 
 
 async def bytes_used(paths: Iterable[Path]) -> dict[Path, int]:
