@@ -21,6 +21,7 @@ MS_BIND = 0x1000
 # Mount options that are flags of the system call: bits to clear and bits to set. The others go to the file system.
 _OPTIONS = {
     "defaults": (0, 0),
+    "remount": (0, MS_REMOUNT),
     "rw": (MS_RDONLY, 0),
     "ro": (0, MS_RDONLY),
     "suid": (MS_NOSUID, 0),

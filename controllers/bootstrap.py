@@ -47,6 +47,7 @@ from controllers.persistent_volume.deleted_data import PurgeController, Recovery
 from controllers.persistent_volume.local_class import LocalClassController
 from controllers.persistent_volume.missing_data import MissingDataController
 from controllers.persistent_volume.provisioner import VolumeProvisioner
+from controllers.persistent_volume.temporary_data import TemporaryDataController
 from controllers.pod_certificates.controller import PodCertificateController
 from controllers.pod_gc import controller as podgc
 from controllers.pod_gc.controller import PodGarbageCollector
@@ -156,6 +157,9 @@ CONTROLLERS: dict[str, Setup] = {
     ),
     "missing-volume-data": lambda manager, settings: (
         settings.node_channel and MissingDataController(manager, CSIClient(manager, settings.node_channel))
+    ),
+    "temporary-volume-data": lambda manager, settings: (
+        settings.node_channel and TemporaryDataController(manager, CSIClient(manager, settings.node_channel))
     ),
     "deleted-volume-data": lambda manager, settings: (
         settings.node_channel and RecoveryController(manager, CSIClient(manager, settings.node_channel)),

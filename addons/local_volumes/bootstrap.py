@@ -22,6 +22,7 @@ from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.service_handler import handler_of
 
+from addons.local_volumes import temporary
 from addons.local_volumes.controller import Controller
 from addons.local_volumes.deleted_service import DeletedVolumesService
 from addons.local_volumes.file_systems import FileSystemError
@@ -131,7 +132,8 @@ async def _serve_pool(settings: DriverSettings, stop: asyncio.Event) -> None:
     await server.start()
     await server.set_serving(True)
     log.info("serving", socket=str(settings.registrations / SOCKET), free_bytes=pool.free_bytes())
-    await _expire((deleted.expire, sender.expire, receiver.expire), stop)
+    with temporary.evicting(pool):
+        await _expire((deleted.expire, sender.expire, receiver.expire), stop)
     await server.stop(STOP_GRACE_S)
     threads.shutdown(cancel_futures=True)
     pool.close()

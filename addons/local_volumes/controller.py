@@ -12,9 +12,9 @@ import csi
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import Int64Value
 from steersman.errors import AlreadyExists, Conflict, Exhausted, FailedPrecondition, Invalid
-from steersman.rules.volumes.local_volumes import TOPOLOGY
+from steersman.rules.volumes.local_volumes import TEMPORARY, TOPOLOGY, is_temporary_id, temporary_id
 
-from addons.local_volumes import file_systems, loop_devices, requests
+from addons.local_volumes import file_systems, loop_devices, requests, temporary
 from addons.local_volumes.file_systems import BLOCK, EXT4_BYTES_MIN
 from addons.local_volumes.pool import Pool
 from addons.local_volumes.records import Record, allocated_bytes, clone, id_of, is_id
@@ -23,6 +23,7 @@ T = TypeVar("T")
 
 # Pods that are not root can write, as with the local-path provisioner of k3s and kind.
 NEW_VOLUME_MODE = 0o777
+_READER = csi.VolumeCapability.AccessMode.SINGLE_NODE_READER_ONLY
 _RPC = csi.ControllerServiceCapability.RPC
 _CAPABILITIES = (
     _RPC.CREATE_DELETE_VOLUME,
@@ -59,7 +60,7 @@ class Controller:
         if not self._is_here(request.accessibility_requirements.requisite):
             raise Exhausted(f"volumes of this driver are on node {self._node}, which the topology excludes")
         with self._pool.lock:
-            record = self._pool.volumes.get(id_of(request.name))
+            record = self._pool.volumes.get(_volume_id(request))
             if record is not None:
                 _check_same(record, request, wanted)
             else:
@@ -78,16 +79,24 @@ class Controller:
         kind, made_for, origin = requests.kind_for(wanted, size), size, ""
         if source is not None:
             kind, made_for, origin = requests.kind_of_copy(wanted, source[0]), source[0].file_system_bytes, source[0].id
-        record = Record(id_of(request.name), request.name, size, kind, made_for, origin, time.time(), size)
-        self._pool.make_room(size)
+        identifier = _volume_id(request)
+        is_copy = is_temporary_id(identifier)
+        record = Record(identifier, request.name, size, kind, made_for, origin, time.time(), 0 if is_copy else size)
+        if source is not None:
+            temporary.check_intact(source[1], self._node)
+        if not is_copy:
+            self._pool.make_room(size)
 
         def fill(image: Path) -> None:
             if source is not None:
                 clone(source[1], image)
+                temporary.check_intact(image, self._node)
             with image.open("ab") as file:
                 file.truncate(size)
             if source is None:
                 file_systems.make(kind, image, root_mode=NEW_VOLUME_MODE)
+            elif is_copy:
+                temporary.replay_journal(self._pool, record, image)
 
         self._pool.volumes.create(record, fill)
         return record
@@ -99,6 +108,7 @@ class Controller:
             return found, self._pool.snapshots.image(found.id)
         if source.HasField("volume"):
             found = requests.known(self._pool.volumes, source.volume.volume_id, "volume")
+            temporary.check_permanent(found)
             image = self._pool.volumes.image(found.id)
             loop_devices.flush(image)
             return found, image
@@ -161,6 +171,7 @@ class Controller:
             record = requests.known(self._pool.volumes, request.volume_id, "volume")
             size = requests.size(request.capacity_range, record.bytes)
             if size > record.bytes:
+                temporary.check_permanent(record)
                 self._pool.check_unsealed(record.id)
                 self._pool.make_room(size - record.bytes)
                 # The image first: it may be larger than the record says, but never smaller.
@@ -174,7 +185,8 @@ class Controller:
         if not request.source_volume_id:
             raise Invalid("source volume ID is missing")
         with self._pool.lock:
-            record = self._pool.snapshots.get(id_of(request.name))
+            snapshots = self._pool.snapshots
+            record = snapshots.get(id_of(request.name)) or snapshots.get(temporary_id(request.name))
             if record is None:
                 record = self._snapshot(request)
             elif record.source != request.source_volume_id:
@@ -183,20 +195,25 @@ class Controller:
 
     def _snapshot(self, request: csi.CreateSnapshotRequest) -> Record:
         volume = requests.known(self._pool.volumes, request.source_volume_id, "volume")
+        temporary.check_permanent(volume)
         image = self._pool.volumes.image(volume.id)
         loop_devices.flush(image)
         # When the volume is written again, the snapshot keeps the old blocks.
-        reserved = min(allocated_bytes(image), volume.bytes)
-        self._pool.make_room(reserved)
+        held = min(allocated_bytes(image), volume.bytes)
+        is_temporary = request.parameters.get(TEMPORARY) == "true"
+        if is_temporary:
+            self._pool.make_headroom(temporary.held_bytes(self._pool) + held)
+        else:
+            self._pool.make_room(held)
         record = Record(
-            id=id_of(request.name),
+            id=temporary_id(request.name) if is_temporary else id_of(request.name),
             name=request.name,
             bytes=volume.bytes,
             kind=volume.kind,
             file_system_bytes=volume.file_system_bytes,
             source=volume.id,
             created_s=time.time(),
-            reserved_bytes=reserved,
+            reserved_bytes=0 if is_temporary else held,
         )
         self._pool.snapshots.create(record, lambda copy: clone(image, copy))
         return record
@@ -220,6 +237,13 @@ class Controller:
         page, token = _page(found, request.starting_token, request.max_entries)
         entries = [csi.ListSnapshotsResponse.Entry(snapshot=_snapshot(each)) for each in page]
         return csi.ListSnapshotsResponse(entries=entries, next_token=token)
+
+
+def _volume_id(request: csi.CreateVolumeRequest) -> str:
+    """Return the ID of a new volume, which is temporary if it only reads a temporary snapshot."""
+    is_reader = all(each.access_mode.mode == _READER for each in request.volume_capabilities)
+    is_copy = is_reader and is_temporary_id(request.volume_content_source.snapshot.snapshot_id)
+    return temporary_id(request.name) if is_copy else id_of(request.name)
 
 
 def _check_same(record: Record, request: csi.CreateVolumeRequest, wanted: str) -> None:

@@ -7,8 +7,9 @@ from dataclasses import replace
 
 import csi
 from steersman.errors import FailedPrecondition, NotFound
+from steersman.rules.volumes.local_volumes import is_temporary_id
 
-from addons.local_volumes import deleted, requests
+from addons.local_volumes import deleted, requests, temporary
 from addons.local_volumes.file_systems import BLOCK
 from addons.local_volumes.pool import Pool
 from addons.local_volumes.records import Record, id_of
@@ -25,7 +26,11 @@ class DeletedVolumesService:
         """Delete a volume that is not staged, and keep its data."""
         origin, identifier = request.origin, request.volume_id
         with self._pool.released(identifier):
-            if self._pool.volumes.get(identifier) is not None and request.keep_seconds > 0:
+            if (
+                self._pool.volumes.get(identifier) is not None
+                and request.keep_seconds > 0
+                and not is_temporary_id(identifier)
+            ):
                 self._pool.deleted.keep(
                     identifier,
                     origin.namespace,
@@ -76,9 +81,12 @@ class DeletedVolumesService:
         return csi.PurgeResponse(volumes=len(found))
 
     def free_disk(self, request: csi.FreeDiskRequest) -> csi.PurgeResponse:
-        """Delete the oldest kept data, if it is on the disk that is short of space."""
+        """Evict a temporary snapshot, or else the oldest kept data, if it is on the disk that is short of space."""
         if requests.path(request.path, "path").stat().st_dev != self._pool.root.stat().st_dev:
             return csi.PurgeResponse()
+        if temporary.evict_one(self._pool, "disk pressure"):
+            self._pool.trim()
+            return csi.PurgeResponse(volumes=1)
         with self._pool.lock:
             found = self._pool.deleted.oldest_first()[:1]
             for each in found:

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import errno
+import fcntl
+import os
 import stat
+import struct
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
@@ -19,6 +22,9 @@ EXT4_BYTES_MIN = 4 * MIB
 # A clone has the UUID of its original, and both may be mounted. Freed blocks go back to the pool.
 _MOUNT_OPTIONS = {XFS: ("nouuid", "discard"), EXT4: ("discard",)}
 _TIMEOUT_S = 300.0
+_XFS_FREE_EOFBLOCKS = 0x8080583A
+# struct xfs_fs_eofblocks: version 1, and the flag to wait for files that are in use.
+_ALL_FILES = struct.pack("=II120x", 1, 1)
 
 
 class FileSystemError(Exception):
@@ -91,3 +97,12 @@ def grow_mounted(kind: str, device: LoopDevice, target: Path) -> None:
             if "Permission denied" in str(error) or "Operation not permitted" in str(error):
                 raise PermissionError(errno.EPERM, str(error)) from error
             raise
+
+
+def free_preallocations(target: Path) -> None:
+    """Free the blocks that an XFS has set aside for later writes: 128 KiB around each write to a shared block."""
+    descriptor = os.open(target, os.O_RDONLY)
+    try:
+        fcntl.ioctl(descriptor, _XFS_FREE_EOFBLOCKS, _ALL_FILES)
+    finally:
+        os.close(descriptor)

@@ -22,6 +22,7 @@ CONTROL = Path("/dev/loop-control")
 _DEVICES = Path("/sys/block")
 _MAJOR = 7
 _SET_CAPACITY, _GET_STATUS, _CLEAR, _CONFIGURE, _GET_FREE = 0x4C07, 0x4C05, 0x4C01, 0x4C0A, 0x4C82
+_READ_ONLY = 1
 _AUTOCLEAR, _DIRECT_IO = 4, 16
 # struct loop_info64: device and inode of the file, ..., flags, name, ...
 _INFO = struct.Struct("=QQQQQIIII64s64s32sQQ")
@@ -66,7 +67,7 @@ def tag(owner: str, volume: str) -> bytes:
 
 
 @contextmanager
-def attached(image: Path, name: bytes, *, is_kept: bool = False) -> Iterator[LoopDevice]:
+def attached(image: Path, name: bytes, *, is_kept: bool = False, is_read_only: bool = False) -> Iterator[LoopDevice]:
     """Yield the device of a file, and attach one if there is none.
 
     It stays attached until the last mount of it ends, or with `is_kept` until `detach`. There is never a second device
@@ -77,7 +78,7 @@ def attached(image: Path, name: bytes, *, is_kept: bool = False) -> Iterator[Loo
     """
     descriptor = _open_attached(image)
     if descriptor is None:
-        descriptor = _attach(image, name, is_kept=is_kept)
+        descriptor = _attach(image, name, is_kept=is_kept, is_read_only=is_read_only)
     try:
         yield LoopDevice.of(descriptor)
     finally:
@@ -166,8 +167,8 @@ def _open_attached(image: Path) -> int | None:
     return None
 
 
-def _attach(image: Path, name: bytes, *, is_kept: bool) -> int:
-    flags = _DIRECT_IO | (0 if is_kept else _AUTOCLEAR)
+def _attach(image: Path, name: bytes, *, is_kept: bool, is_read_only: bool) -> int:
+    flags = _DIRECT_IO | (0 if is_kept else _AUTOCLEAR) | (_READ_ONLY if is_read_only else 0)
     info = _INFO.pack(0, 0, 0, 0, 0, 0, 0, 0, flags, name, b"", b"", 0, 0)
     with image.open("r+b") as file, CONTROL.open("rb") as control:
         configuration = struct.pack("=II", file.fileno(), SECTOR_BYTES) + info + bytes(64)
@@ -176,6 +177,10 @@ def _attach(image: Path, name: bytes, *, is_kept: bool) -> int:
             descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC)
             try:
                 fcntl.ioctl(descriptor, _CONFIGURE, configuration)
+                if is_read_only and not _status(descriptor)[_FLAGS] & _DIRECT_IO:
+                    # It would read zeros from an evicted image (temporary.py).
+                    fcntl.ioctl(descriptor, _CLEAR)
+                    raise OSError(errno.ENOTSUP, "the kernel refuses direct I/O for a loop device", str(image))
                 return os.open(path, _HOLD)
             except OSError as error:
                 # Another program was faster.

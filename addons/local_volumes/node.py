@@ -10,9 +10,9 @@ from pathlib import Path
 
 import csi
 from steersman.errors import FailedPrecondition, Invalid, NotFound
-from steersman.rules.volumes.local_volumes import TOPOLOGY
+from steersman.rules.volumes.local_volumes import TOPOLOGY, is_temporary_id
 
-from addons.local_volumes import file_systems, loop_devices, requests
+from addons.local_volumes import file_systems, loop_devices, requests, temporary
 from addons.local_volumes.file_systems import BLOCK
 from addons.local_volumes.loop_devices import LoopDevice
 from addons.local_volumes.pool import BLOCK_DEVICES, Pool
@@ -70,12 +70,25 @@ class Node:
             is_block = record.kind == BLOCK
             if is_block:
                 (self._pool.root / BLOCK_DEVICES).touch()
-            with loop_devices.attached(image, name, is_kept=is_block) as device:
+            is_copy = is_temporary_id(record.id)
+            if is_copy:
+                temporary.check_intact(image, self._node)
+            with loop_devices.attached(image, name, is_kept=is_block, is_read_only=is_copy) as device:
+                if is_copy:
+                    self._stage_copy(record, image, device, staging)
+                    return csi.NodeStageVolumeResponse()
                 # An image may have grown while its device was attached.
                 loop_devices.resize(device)
                 if not is_block and not _has(staging, device):
                     self._mount(record, device, staging, list(request.volume_capability.mount.mount_flags))
         return csi.NodeStageVolumeResponse()
+
+    def _stage_copy(self, record: Record, image: Path, device: LoopDevice, staging: Path) -> None:
+        # After an eviction since the first check, the device may be empty.
+        temporary.check_intact(image, self._node)
+        if record.kind != BLOCK and not _has(staging, device):
+            staging.mkdir(mode=0o750, parents=True, exist_ok=True)
+            file_systems.mount(record.kind, device, staging, ["ro"])
 
     def _mount(self, record: Record, device: LoopDevice, staging: Path, options: list[str]) -> None:
         staging.mkdir(mode=0o750, parents=True, exist_ok=True)
@@ -150,6 +163,7 @@ class Node:
         """Make the device and the mounted file system as large as the image."""
         requests.path(request.volume_path, "volume_path")
         with self._volume(request.volume_id) as (record, image):
+            temporary.check_permanent(record)
             device = loop_devices.find(image)
             if device is None:
                 raise FailedPrecondition(f"volume {record.id} is not staged")
@@ -209,9 +223,17 @@ def _published(device: LoopDevice) -> list[Path]:
     return [*mounts.of_device(device.number), *mounts.of_file(device.path)]
 
 
+def _is_mount(path: Path) -> bool:
+    try:
+        return mounts.is_mount(path)
+    except OSError:
+        # XFS shuts down after an I/O error, and then fails even stat.
+        return bool(mounts.below(path))
+
+
 def _unmount(path: Path) -> None:
     """Unmount everything at a path. A busy mount stays, because its file system would live on."""
-    while mounts.is_mount(path):
+    while _is_mount(path):
         try:
             mounts.unmount(path, lazy=False)
         except OSError as error:

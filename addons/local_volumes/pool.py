@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import fcntl
+import json
+import math
 import os
 import secrets
 import shutil
@@ -12,6 +14,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import asdict, dataclass
 from hashlib import sha256
 from pathlib import Path
 from typing import IO
@@ -37,15 +40,32 @@ UNMOUNT_S = 5.0
 DEFAULT_SHARE, FREE_SHARE = 0.5, 0.05
 # XFS needs space for its own trees, also for those of shared blocks.
 OVERHEAD_SHARE = 0.03
+# Temporary data is evicted when the disk has less than this, or than FREE_SHARE of a small disk.
+MARGIN_BYTES = 2 * GIB
 
 # The name of the outgoing snapshot that seals its volume.
 FINAL_PASS = "final"
 # Exists if block devices may be attached, which outlive their driver.
 BLOCK_DEVICES = "block-devices"
+# Exists if the pool has headroom.
+_LIMIT = "limit.json"
 
 
 class PoolError(Exception):
     """The pool cannot be used. The message says what is missing, and the remedy."""
+
+
+@dataclass(frozen=True)
+class _Limit:
+    """The size of a pool without its headroom (`Pool.make_headroom`).
+
+    Attributes:
+        bytes: the size that the file would have.
+        log_bytes: the part of it that XFS keeps for its log.
+    """
+
+    bytes: int
+    log_bytes: int
 
 
 class Pool:
@@ -99,7 +119,11 @@ class Pool:
 
     def _open(self, image: Path, size_bytes: int) -> None:
         present = image.stat().st_size if image.exists() else 0
-        wanted = _size(image.parent, size_bytes, present, allocated_bytes(image) if present else 0)
+        if not present:
+            (self.root / _LIMIT).unlink(missing_ok=True)
+        limit = _read_limit(self.root / _LIMIT)
+        before = limit.bytes if limit is not None else present
+        wanted = _size(image.parent, size_bytes, before, allocated_bytes(image) if present else 0)
         if not present:
             fresh = image.with_suffix(".new")
             fresh.unlink(missing_ok=True)
@@ -109,14 +133,61 @@ class Pool:
             file_systems.make(XFS, fresh)
             atomic_file.publish(fresh, image)
             log.info("created the pool of volumes", path=str(image), gigabytes=wanted // GIB)
-        elif wanted > present:
-            os.truncate(image, wanted)
+        elif wanted > before:
+            os.truncate(image, present + wanted - before)
+        self._mount_whole(image)
+        self._limit = _Limit(wanted, limit.log_bytes if limit is not None else wanted - self._file_system_bytes())
+        if limit is not None and limit != self._limit:
+            self._write_limit()
+
+    def _mount_whole(self, image: Path) -> None:
         with loop_devices.attached(image, loop_devices.tag(self.owner, "pool")) as device:
             if not mounts.is_mount(self._mount):
                 file_systems.mount(XFS, device, self._mount, ["noatime", "nosuid", "nodev"])
             # Always, because a driver may have been killed after it had made the file larger.
             loop_devices.resize(device)
             file_systems.grow_mounted(XFS, device, self._mount)
+
+    def _write_limit(self) -> None:
+        atomic_file.write(self.root / _LIMIT, json.dumps(asdict(self._limit)))
+
+    def _file_system_bytes(self) -> int:
+        found = os.statvfs(self._mount)
+        return found.f_blocks * found.f_frsize
+
+    @property
+    def _capacity_bytes(self) -> int:
+        return self._limit.bytes - self._limit.log_bytes
+
+    def make_headroom(self, held: int) -> None:
+        """Make the sparse file system larger than the pool, by the bytes that temporary data may come to hold.
+
+        The headroom is never promised. With it no write of a volume fails, however late an eviction comes, even while
+        the driver does not run. The caller holds the lock.
+        """
+        # One GiB more is for the journals that copies replay.
+        headroom = math.ceil(held * (1 + 2 * OVERHEAD_SHARE) / GIB + 1) * GIB
+        if self._file_system_bytes() < self._capacity_bytes + headroom:
+            image = self.root / "pool.img"
+            self._write_limit()
+            os.truncate(image, max(image.stat().st_size, self._limit.bytes + headroom))
+            self._mount_whole(image)
+
+    def shortage(self) -> str:
+        """Return why temporary data has to go; empty: there is space for it."""
+        disk = os.statvfs(self.root)
+        if disk.f_bavail * disk.f_frsize < min(MARGIN_BYTES, disk.f_blocks * disk.f_frsize * FREE_SHARE):
+            return f"the disk of {self.root} is full"
+        if self._is_over_capacity():
+            file_systems.free_preallocations(self._mount)
+            if self._is_over_capacity():
+                return "the pool is full"
+        return ""
+
+    def _is_over_capacity(self) -> bool:
+        pool = os.statvfs(self._mount)
+        headroom = pool.f_blocks * pool.f_frsize - self._capacity_bytes
+        return pool.f_bfree * pool.f_frsize < headroom * (1 - OVERHEAD_SHARE)
 
     def free_bytes(self) -> int:
         """Return the space that no volume or snapshot may need, and that the disk has. Kept data counts as free."""
@@ -128,7 +199,7 @@ class Pool:
         pool, disk = os.statvfs(self._mount), os.statvfs(self.root)
         stores = (self.volumes, self.snapshots, self.outgoing, self.incoming)
         reserved = kept + sum(record.reserved_bytes for store in stores for record in store.every())
-        size = int(pool.f_blocks * pool.f_frsize * (1 - OVERHEAD_SHARE))
+        size = int(self._capacity_bytes * (1 - OVERHEAD_SHARE))
         used = (pool.f_blocks - pool.f_bfree) * pool.f_frsize
         # Other files may have taken the disk below the sparse pool.
         promised = max(0, reserved - used)
@@ -224,6 +295,15 @@ def clean_up(root: Path) -> None:
             raise PoolError(f"volumes in {root} are still in use: {', '.join(names)}")
         time.sleep(0.05)
     (root / BLOCK_DEVICES).unlink(missing_ok=True)
+
+
+def _read_limit(path: Path) -> _Limit | None:
+    try:
+        return _Limit(**json.loads(path.read_text()))
+    except FileNotFoundError:
+        return None
+    except (ValueError, TypeError) as error:
+        raise PoolError(f"{path} is damaged ({error}): delete it, and the pool has the size of its file") from error
 
 
 def _owner(root: Path) -> str:

@@ -384,6 +384,12 @@ _CONTROLLERS: dict[str, list[Row]] = {
         (READ, _STORAGE, "csinodes storageclasses"),
         (f"{READ} update", _CORE, "nodes"),
     ],
+    "temporary-volume-data-controller": [
+        (f"{READ} update patch delete", _CORE, "persistentvolumes"),
+        (f"{READ} update patch", _SNAPSHOT, "volumesnapshotcontents"),
+        (READ, _CORE, "nodes persistentvolumeclaims"),
+        (READ, _STORAGE, "csinodes"),
+    ],
     "volume-move-controller": [
         (f"{READ} update", _CORE, "persistentvolumes"),
         (f"{READ} delete", _CORE, "pods"),

@@ -36,7 +36,8 @@ def _segments_of(volume: PersistentVolume) -> list[str]:
     return [value for term in terms for each in term.match_expressions for value in each.values]
 
 
-def _ready_again(old: Node | None, new: Node | None) -> Iterable[Key]:
+def ready_again(old: Node | None, new: Node | None) -> Iterable[Key]:
+    """Return the key of a node whose drivers can be called from now on."""
     if new is not None and is_reachable(new) and not (old is not None and is_reachable(old)):
         yield key_of(new)
 
@@ -49,7 +50,7 @@ class MissingDataController:
         self._drivers = drivers
         self._volumes = manager.informer(PersistentVolume)
         self._volumes.add_index(_BY_TOPOLOGY, _segments_of)
-        manager.reconciler(CSINode, watches={Node: _ready_again}, name="missing-volume-data")(self.reconcile)
+        manager.reconciler(CSINode, watches={Node: ready_again}, name="missing-volume-data")(self.reconcile)
 
     async def reconcile(self, key: Key) -> Result | None:
         """Set or remove the mark on each volume of a node."""

@@ -13,7 +13,7 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.rules.pods.node_affinity import NodeTerm
 from steersman.rules.volumes.csi_volumes import volume_capability
-from steersman.rules.volumes.local_volumes import DRIVER, KEEP_HOURS
+from steersman.rules.volumes.local_volumes import DRIVER, KEEP_HOURS, is_temporary_id
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
 from steersman.rules.volumes.persistent_volumes import StorageClass as ClassValue
 from steersman.storage.v1.storage_class_pb2 import StorageClass
@@ -86,6 +86,12 @@ def after(nodes: Sequence[DriverNode], node: DriverNode) -> DriverNode:
     return nodes[(position + 1) % len(nodes)] if nodes else node
 
 
+def is_local_reader(claim: PersistentVolumeClaim, driver: str) -> bool:
+    """Return whether a claim only reads a snapshot of a local volume. Its many readers are all on that node."""
+    is_reader = list(claim.spec.access_modes) == ["ReadOnlyMany"]
+    return driver == DRIVER and is_reader and claim.spec.data_source_ref.kind == "VolumeSnapshot"
+
+
 def create_request(
     claim: PersistentVolumeClaim,
     storage_class: StorageClass,
@@ -117,6 +123,8 @@ def create_request(
             fs_type=storage_class.parameters.get(parameters.FS_TYPE, ""),
             mount_options=storage_class.mount_options,
         )
+        if is_local_reader(claim, node.driver):
+            capability.access_mode.mode = csi.VolumeCapability.AccessMode.SINGLE_NODE_READER_ONLY
         request.volume_capabilities.append(capability)
     try:
         request.parameters.update(parameters.for_driver(storage_class.parameters))
@@ -156,16 +164,21 @@ def persistent_volume(
     volume = PersistentVolume()
     volume.metadata.name = volume_name(claim)
     volume.metadata.annotations[PROVISIONED_BY] = driver
-    if driver == DRIVER and retention.is_temporary(claim):
+    is_copy = driver == DRIVER and is_temporary_id(made.volume_id)
+    if is_copy or (driver == DRIVER and retention.is_temporary(claim)):
         volume.metadata.annotations[KEEP_HOURS] = "0"
     volume.metadata.finalizers.append(FINALIZER)
     spec, source = volume.spec, volume.spec.persistent_volume_source.csi
     size = made.capacity_bytes or quantity.whole(claim.spec.resources.requests["storage"].value)
     spec.capacity["storage"] = quantity.show(size, binary=True)
+    if is_local_reader(claim, driver):
+        # Node agents pass the first mode to the driver, which has only modes for one node.
+        spec.access_modes.append("ReadWriteOnce")
+        source.read_only = True
     spec.access_modes.extend(claim.spec.access_modes)
     spec.volume_mode = claim.spec.volume_mode or "Filesystem"
     spec.storage_class_name = storage_class.metadata.name
-    spec.persistent_volume_reclaim_policy = storage_class.reclaim_policy
+    spec.persistent_volume_reclaim_policy = "Delete" if is_copy else storage_class.reclaim_policy
     spec.mount_options.extend(storage_class.mount_options)
     if claim.spec.volume_attributes_class_name:
         spec.volume_attributes_class_name = claim.spec.volume_attributes_class_name

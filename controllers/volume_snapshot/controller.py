@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 
 from steersman import errors
 from steersman.clock import to_timestamp
@@ -121,10 +122,16 @@ class SnapshotController:
 
     async def _release(self, snapshot: VolumeSnapshot, content: VolumeSnapshotContent | None) -> None:
         """Delete the content of a deleted snapshot if its policy says so, and remove the finalizer afterwards."""
+        if content is None:
+            # The cache may not have a new content yet.
+            with suppress(errors.NotFound):
+                content = await self._api.volumesnapshotcontents.get(planning.content_name(snapshot))
         is_ours = content is not None and content.spec.volume_snapshot_ref.uid == snapshot.metadata.uid
         if content is not None and is_ours and content.spec.deletion_policy == "Delete":
             if not is_terminating(content):
                 await self._api.volumesnapshotcontents.delete(content.metadata.name, uid=content.metadata.uid)
-            # Its own deletion enqueues this snapshot again.
-            return
+            # The content may wait for a lost node, and a backup must not block the deletion of a namespace.
+            if not planning.is_temporary(snapshot):
+                # Its own deletion enqueues this snapshot again.
+                return
         await finalizers.remove(self._api.volumesnapshots, snapshot, SNAPSHOT_FINALIZER)

@@ -10,6 +10,7 @@ from steersman import quantity
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.rules.pods.node_affinity import NodeTerm
 from steersman.rules.selectors import Requirement
+from steersman.rules.volumes.local_volumes import TEMPORARY
 from steersman.snapshot.v1.volume_snapshot_class_pb2 import VolumeSnapshotClass
 from steersman.snapshot.v1.volume_snapshot_content_pb2 import VolumeSnapshotContent
 from steersman.snapshot.v1.volume_snapshot_pb2 import VolumeSnapshot, VolumeSnapshotStatus
@@ -65,6 +66,16 @@ def content_name(snapshot: VolumeSnapshot) -> str:
     return f"snapcontent-{snapshot.metadata.uid}"
 
 
+def name_at_driver(content: VolumeSnapshotContent) -> str:
+    """Return the name by which the driver knows a snapshot."""
+    return f"snapshot-{content.spec.volume_snapshot_ref.uid}"
+
+
+def is_temporary(found: VolumeSnapshot | VolumeSnapshotContent) -> bool:
+    """Return whether a snapshot exists only while a backup reads it."""
+    return found.metadata.annotations.get(TEMPORARY) == "true"
+
+
 def new_content(
     snapshot: VolumeSnapshot, volume: PersistentVolume, chosen: VolumeSnapshotClass
 ) -> VolumeSnapshotContent:
@@ -84,6 +95,9 @@ def new_content(
     spec.volume_snapshot_class_name = chosen.metadata.name
     spec.source.volume_handle = volume.spec.persistent_volume_source.csi.volume_handle
     spec.source_volume_mode = volume.spec.volume_mode or "Filesystem"
+    if is_temporary(snapshot):
+        made.metadata.annotations[TEMPORARY] = "true"
+        spec.deletion_policy = "Delete"
     secret = secret_of_class(chosen, made)
     if secret is not None:
         made.metadata.annotations[SECRET_NAME] = secret.name

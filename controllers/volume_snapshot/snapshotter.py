@@ -17,6 +17,7 @@ from steersman.controller.status import write_status
 from steersman.controller.workqueue import WorkQueue
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
+from steersman.rules.volumes.local_volumes import DRIVER, TEMPORARY
 from steersman.snapshot.v1.volume_snapshot_class_pb2 import VolumeSnapshotClass
 from steersman.snapshot.v1.volume_snapshot_content_pb2 import VolumeSnapshotContent, VolumeSnapshotContentStatus
 
@@ -154,10 +155,12 @@ class Snapshotter:
         name = content.spec.volume_snapshot_class_name
         chosen = self._classes.shared.get(Key("", name)) if name else None
         given = dict(chosen.parameters) if chosen is not None else {}
+        if node.driver == DRIVER and planning.is_temporary(content):
+            given[TEMPORARY] = "true"
         secret = planning.secret_of_class(chosen, content) if chosen is not None else None
         request = csi.CreateSnapshotRequest(
             source_volume_id=content.spec.source.volume_handle,
-            name=f"snapshot-{content.spec.volume_snapshot_ref.uid}",
+            name=planning.name_at_driver(content),
             parameters=parameters.for_driver(given),
             secrets=await self._drivers.secrets(secret),
         )

@@ -141,3 +141,34 @@ def devices_of(driver: Driver) -> list[str]:
     """Return the files of a driver that are loop devices."""
     found = [path.read_text().strip() for path in Path("/sys/block").glob("loop*/loop/backing_file")]
     return sorted(each.removeprefix(f"{driver.root}/") for each in found if each.startswith(str(driver.root)))
+
+
+class Staged:
+    """A volume that is staged, and published once."""
+
+    def __init__(self, driver: Driver, volume: str, capability: csi.VolumeCapability, **fields: Any) -> None:
+        self.driver = driver
+        self.volume = volume
+        self.capability = capability
+        self.staging = driver.folder / "staging" / volume
+        self.target = driver.folder / "targets" / volume / "mount"
+        self.stage()
+        self.publish(**fields)
+
+    def _node(self, method: str, **fields: Any) -> Any:
+        return self.driver.call("Node", method, volume_id=self.volume, **fields)
+
+    def stage(self) -> None:
+        staging = str(self.staging)
+        self._node("NodeStageVolume", staging_target_path=staging, volume_capability=self.capability)
+
+    def publish(self, **fields: Any) -> None:
+        fields = {"target_path": str(self.target), "volume_capability": self.capability, **fields}
+        self._node("NodePublishVolume", staging_target_path=str(self.staging), **fields)
+
+    def end(self) -> None:
+        self._node("NodeUnpublishVolume", target_path=str(self.target))
+        self._node("NodeUnstageVolume", staging_target_path=str(self.staging))
+
+    def expand(self) -> Any:
+        return self._node("NodeExpandVolume", volume_path=str(self.target))

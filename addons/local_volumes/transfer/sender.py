@@ -12,7 +12,7 @@ from dataclasses import replace
 import csi
 from steersman.errors import Exhausted, Expired, Invalid
 
-from addons.local_volumes import loop_devices
+from addons.local_volumes import loop_devices, temporary
 from addons.local_volumes.file_systems import MIB
 from addons.local_volumes.pool import FINAL_PASS, Pool
 from addons.local_volumes.records import Record, allocated_bytes, clone
@@ -40,6 +40,7 @@ class Sender:
             record = self._pool.volumes.get(volume)
             if record is None:
                 raise Invalid(f"node {self._pool.node} does not have the data of the volume")
+            temporary.check_permanent(record)
             base = self._known(progress.base) if progress.base else None
             if progress.current:
                 found = self._known(progress.current)

@@ -17,7 +17,7 @@ import grpc
 import pytest
 
 from tests.support.eventually import eventually_sync
-from tests.support.local_volumes import BLOCK, MIB, Driver, devices_of, mounted, running_driver
+from tests.support.local_volumes import BLOCK, MIB, Driver, Staged, devices_of, mounted, running_driver
 
 pytestmark = pytest.mark.root
 
@@ -39,37 +39,6 @@ def driver(shared: Driver) -> Iterator[Driver]:
     for entry in shared.call("Controller", "ListVolumes").entries:
         shared.call("Controller", "DeleteVolume", volume_id=entry.volume.volume_id)
     eventually_sync(lambda: devices_of(shared) == ["pool.img"])
-
-
-class Staged:
-    """A volume that is staged, and published once."""
-
-    def __init__(self, driver: Driver, volume: str, capability: csi.VolumeCapability, **fields: Any) -> None:
-        self.driver = driver
-        self.volume = volume
-        self.capability = capability
-        self.staging = driver.folder / "staging" / volume
-        self.target = driver.folder / "targets" / volume / "mount"
-        self.stage()
-        self.publish(**fields)
-
-    def _node(self, method: str, **fields: Any) -> Any:
-        return self.driver.call("Node", method, volume_id=self.volume, **fields)
-
-    def stage(self) -> None:
-        staging = str(self.staging)
-        self._node("NodeStageVolume", staging_target_path=staging, volume_capability=self.capability)
-
-    def publish(self, **fields: Any) -> None:
-        fields = {"target_path": str(self.target), "volume_capability": self.capability, **fields}
-        self._node("NodePublishVolume", staging_target_path=str(self.staging), **fields)
-
-    def end(self) -> None:
-        self._node("NodeUnpublishVolume", target_path=str(self.target))
-        self._node("NodeUnstageVolume", staging_target_path=str(self.staging))
-
-    def expand(self) -> Any:
-        return self._node("NodeExpandVolume", volume_path=str(self.target))
 
 
 def code_of(call: Callable[[], object]) -> str:
