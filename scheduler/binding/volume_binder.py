@@ -17,6 +17,7 @@ from steersman.rules.volumes.persistent_volumes import (
     Volume,
     VolumeClaim,
     claim_of,
+    nodes_of_volume,
 )
 
 from scheduler.model.volumes import VolumePlan
@@ -89,7 +90,7 @@ class VolumeBinder:
             waiter.claim_changed(key, claim)
 
     async def bind(self, plan: VolumePlan, timeout_s: float) -> None:
-        """Write a plan and return when all of its claims are bound.
+        """Write a plan and return when all of its claims are bound to volumes that its node reaches.
 
         Raises:
             VolumeError: a step failed or the timeout passed. Volumes that were given to claims and are not bound yet
@@ -109,6 +110,7 @@ class VolumeBinder:
                 # Catch up with events from before the waiter was added.
                 waiter.claim_changed(claim.key, claim_of(await self._read(claim)))
             await self._wait(waiter, timeout_s)
+            await self._check_node_affinity(claims, plan.node)
         except (VolumeBindingError, errors.ApiError) as error:
             for claim, volume in written:
                 if claim.key in waiter.unbound:
@@ -118,6 +120,17 @@ class VolumeBinder:
             raise VolumeBindingError(error.message) from error
         finally:
             self._waiters.discard(waiter)
+
+    async def _check_node_affinity(self, claims: list[VolumeClaim], node_name: str) -> None:
+        """Check the volumes of bound claims, which may not be the planned ones. Raises `VolumeBindingError`."""
+        node = await self._api.nodes.get(node_name)
+        for claim in claims:
+            volume = await self._api.persistentvolumes.get((await self._read(claim)).spec.volume_name)
+            if not nodes_of_volume(volume, [node]):
+                raise VolumeBindingError(
+                    f"claim {'/'.join(claim.key)} was bound to volume {volume.metadata.name}, "
+                    f"whose nodeAffinity excludes node {node_name}"
+                )
 
     async def _wait(self, waiter: _ClaimWaiter, timeout_s: float) -> None:
         timer = asyncio.ensure_future(self._clock.sleep(timeout_s))

@@ -144,6 +144,28 @@ async def test_files_outlive_their_pod_and_a_full_volume_says_so(storage: Storag
     assert "No space left on device" in await cluster.exec("reader", "cat", "/data/said")
 
 
+async def test_a_volume_of_another_node_is_not_mounted(storage: Storage) -> None:
+    cluster = storage.cluster
+
+    async def require(node: str) -> None:
+        volume = await storage.api.persistentvolumes.get("pv-data")
+        term = volume.spec.node_affinity.required.node_selector_terms.add()
+        term.match_expressions.add(key="kubernetes.io/hostname", operator="In", values=[node])
+        await storage.api.persistentvolumes.update(volume)
+
+    async def is_refused() -> bool:
+        return any(
+            each.reason == "FailedMount" and "nodeAffinity" in each.message for each in await storage.api.events.list()
+        )
+
+    await storage.claim("data", 8)
+    await require("elsewhere")
+    await cluster.apply(manifest("user", "data"))
+    await cluster.until(is_refused)
+    await require(cluster.config.node_name)
+    await cluster.ready("user")
+
+
 async def test_the_data_of_deleted_volumes_goes_under_disk_pressure(storage: Storage) -> None:
     cluster, driver = storage.cluster, storage.driver
     made = await asyncio.to_thread(driver.create, "deleted", 4)

@@ -109,6 +109,20 @@ async def test_a_volume_is_provisioned_for_another_node_after_a_failure(api: Api
     assert await eventually(lambda: node_of(api, "user")) not in ("", first)
 
 
+async def test_a_pod_follows_a_claim_that_was_bound_on_another_node(api: Api) -> None:
+    await make_claim(api, "data", "make")
+    await created(api, "user", "data")
+
+    async def selected() -> str:
+        present = await api.persistentvolumeclaims.get("data", namespace="default")
+        return present.metadata.annotations.get(SELECTED_NODE, "")
+
+    [other] = {"n1", "n2"} - {await eventually(selected)}
+    await make_volume(api, "disk", [other])
+    await complete(api, "data", "disk")
+    assert await eventually(lambda: node_of(api, "user")) == other
+
+
 async def test_a_deleted_claim_releases_its_volume(api: Api) -> None:
     await make_volume(api, "disk", ["n1"])
     await make_claim(api, "gone")

@@ -11,8 +11,9 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.volume_pb2 import Volume
 from steersman.errors import ApiError, NotFound
 from steersman.rules.volumes import nfs_volumes
-from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED
+from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, nodes_of_volume
 
+from nodeagent.errors import VolumeError
 from nodeagent.pod.config.errors import MissingObjectError, PodConfigError
 from nodeagent.pod.config.volume_files import source_of
 
@@ -64,6 +65,7 @@ async def resolve(api: Api, pod: Pod, volume: Volume) -> PersistentSource:
 
     Raises:
         PodConfigError: the claim or its volume is missing, not bound, or belongs to another one.
+        VolumeError: the volume is on another node.
         ApiError: the apiserver does not answer.
     """
     kind, source = source_of(volume)
@@ -88,6 +90,14 @@ async def resolve(api: Api, pod: Pod, volume: Volume) -> PersistentSource:
         raise PodConfigError(f'persistentvolume "{claim.spec.volume_name}" of claim "{name}" not found') from None
     if found.spec.claim_ref.uid != claim.metadata.uid:
         raise PodConfigError(f'persistentvolume "{found.metadata.name}" is bound to another claim than "{name}"')
+    # A pod may name its node without the scheduler, and the volume's path may exist here with other files.
+    node = pod.spec.node_name
+    if found.spec.node_affinity.HasField("required") and not nodes_of_volume(found, [await api.nodes.get(node)]):
+        raise VolumeError(
+            volume.name,
+            f'the nodeAffinity of persistentvolume "{found.metadata.name}" excludes node {node}: '
+            "create the pod again without nodeName, or correct the labels of the node",
+        )
     read_only = kind == "persistent_volume_claim" and source.persistent_volume_claim.read_only
     read_only = read_only or found.spec.persistent_volume_source.csi.read_only
     if found.spec.persistent_volume_source.csi.driver == nfs_volumes.DRIVER:
