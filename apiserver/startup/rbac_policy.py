@@ -357,6 +357,7 @@ _CONTROLLERS: dict[str, list[Row]] = {
         ("get list watch update patch delete", _CORE, "nodes"),
         ("update patch", _CORE, "nodes/status pods/status"),
         ("get list watch delete", _CORE, "pods"),
+        (READ, "apps", "deployments replicasets"),
         ("get list watch create update patch delete", _LEASES, "leases"),
     ],
     "persistent-volume-binder": [

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 
 import structlog
 from steersman import errors
+from steersman.apps.v1.deployment_pb2 import Deployment
+from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.controller.controller import Result
 from steersman.controller.indexes import BY_NODE, node_of
 from steersman.controller.informer import Key
@@ -20,8 +22,10 @@ from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import condition, is_terminating
 from steersman.rules.nodes import failover, heartbeats
 from steersman.rules.nodes.heartbeats import INTERVAL_S, is_apiserver_lease, is_fenced
+from steersman.rules.owners import controller_of
 from steersman.rules.volumes.persistent_volumes import claims_in
 
+from controllers.deployment.plan import bounds
 from controllers.node import ipam, lifecycle, pod_conditions, zones
 from controllers.node.heartbeats import HeartbeatMonitor
 from controllers.node.ipam import PodNetwork
@@ -68,6 +72,8 @@ class NodeController:
         self._leases = manager.informer(Lease)
         self._pods = manager.informer(Pod)
         self._claims = manager.informer(PersistentVolumeClaim)
+        self._replica_sets = manager.informer(ReplicaSet)
+        self._deployments = manager.informer(Deployment)
         self._settings = settings
         self._heartbeats = HeartbeatMonitor(
             lease_grace_s=settings.monitor_grace_s,
@@ -258,6 +264,14 @@ class NodeController:
         is_normal = 0 < self._settings.eviction.normal_per_s <= rate
         return lifecycle.is_evicting(node) or (is_normal and not self._has_new_grace(node))
 
+    def _without_surge(self, pod: Pod) -> str:
+        """Return the name of a pod's Deployment if its strategy allows no pod above `replicas`; otherwise empty."""
+        replica_set = self._replica_sets.shared.get(_owner_key(pod, "ReplicaSet"))
+        if replica_set is None:
+            return ""
+        deployment = self._deployments.shared.get(_owner_key(replica_set, "Deployment"))
+        return deployment.metadata.name if deployment is not None and not bounds(deployment).surge else ""
+
     async def _mark_pods(self, node: Node) -> float:
         """Tell the pods of a node that it is unreachable, or has returned; return the seconds until the next try."""
         ready = condition(node, "Ready")
@@ -268,7 +282,9 @@ class NodeController:
             if is_unreachable:
                 known = (self._claims.get(Key(pod.metadata.namespace, name)) for name in claims_in(pod))
                 claims = failover.exclusive_claims(pod, [claim for claim in known if claim is not None])
-                changed = pod_conditions.while_unreachable(pod, claims, self._clock.now(), may_replace=may_replace)
+                changed = pod_conditions.while_unreachable(
+                    pod, claims, self._clock.now(), may_replace=may_replace, without_surge=self._without_surge(pod)
+                )
             else:
                 changed = pod_conditions.after_return(pod, self._clock.now())
             try:
@@ -300,3 +316,9 @@ class NodeController:
                     metadata.name, namespace=metadata.namespace, uid=metadata.uid, grace_period_s=0
                 )
         return self._settings.monitor_period_s
+
+
+def _owner_key(owned: Pod | ReplicaSet, kind: str) -> Key:
+    """Return the key of an object's controller; it has no name unless the controller is of this kind."""
+    owner = controller_of(owned)
+    return Key(owned.metadata.namespace, owner.name if owner is not None and owner.kind == kind else "")

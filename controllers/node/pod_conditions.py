@@ -11,7 +11,9 @@ from steersman.rules.nodes import failover
 from steersman.rules.nodes.failover import NODE_UNREACHABLE
 
 
-def while_unreachable(pod: Pod, exclusive_claims: Sequence[str], now: datetime, *, may_replace: bool) -> Pod | None:
+def while_unreachable(
+    pod: Pod, exclusive_claims: Sequence[str], now: datetime, *, may_replace: bool, without_surge: str = ""
+) -> Pod | None:
     """Return a pod of an unreachable node as not ready, so that Services drop it; None if nothing changes.
 
     Args:
@@ -19,14 +21,18 @@ def while_unreachable(pod: Pod, exclusive_claims: Sequence[str], now: datetime, 
         exclusive_claims: its claims that a replacement could not use.
         now: the current time.
         may_replace: False while so many nodes are unreachable that the fault may be the control plane's.
+        without_surge: the pod's Deployment, if its strategy allows no pod above `replicas`.
     """
     changed = Pod()
     changed.CopyFrom(pod)
     if is_ready(pod):
         set_condition(changed.status, "Ready", "False", "NodeNotReady", "", now)
     # A replacement that has begun is not taken back when more nodes are lost.
-    if is_active(pod) and not failover.is_replaceable(pod):
-        if exclusive_claims:
+    if is_active(pod) and (without_surge or not failover.is_replaceable(pod)):
+        if without_surge:
+            reason = failover.NO_SURGE
+            text = f"deployment {without_surge} allows no extra pod (strategy Recreate, or maxSurge 0)"
+        elif exclusive_claims:
             reason, text = failover.VOLUME_IN_USE, f"only one node at a time can use claim {exclusive_claims[0]}"
         elif may_replace:
             reason, text = failover.REPLACEABLE, "no volume prevents a replacement on another node"

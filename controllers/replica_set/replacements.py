@@ -19,7 +19,7 @@ from datetime import datetime, timedelta
 from steersman.clock import from_timestamp
 from steersman.core.v1 import Pod
 from steersman.rules.conditions import condition, is_available, is_ready
-from steersman.rules.nodes.failover import NODE_UNREACHABLE, REPLACES, TOLERATION_S
+from steersman.rules.nodes.failover import NO_SURGE, NODE_UNREACHABLE, REPLACES, TOLERATION_S
 
 from controllers.ownership.deletion_rank import rank_for_deletion
 
@@ -61,7 +61,7 @@ def surplus(present: Sequence[Pod], replicas: int, min_ready_s: int, now: dateti
         original = originals.setdefault(group_of(pod), pod)
         if original is pod:
             continue
-        if not is_ready(pod) or is_available(original, min_ready_s, now):
+        if not is_ready(pod) or is_available(original, min_ready_s, now) or _allows_no_surge(original):
             needless.append(pod)
         elif (left_s := _recovery_left_s(original, now)) > 0:
             waits_s.append(left_s)
@@ -71,6 +71,12 @@ def surplus(present: Sequence[Pod], replicas: int, min_ready_s: int, now: dateti
     ranked = [*reversed(needless), *sorted(others, key=lambda pod: pod.metadata.name in waiting)]
     count = len(present) - replicas - min(len(waits_s), replicas)
     return Surplus(ranked[: max(0, count)], min(waits_s) + 0.01 if waits_s else None)
+
+
+def _allows_no_surge(pod: Pod) -> bool:
+    """Return whether a pod must not have a replacement, which an earlier strategy or release has started."""
+    found = condition(pod, NODE_UNREACHABLE)
+    return found is not None and found.reason == NO_SURGE
 
 
 def _age_in_group(pod: Pod) -> tuple[bool, int, str]:

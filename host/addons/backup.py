@@ -10,7 +10,7 @@ from steersman._yaml.text import load_file
 from host.addons.dashboard import NOBODY
 from host.plan.common_flags import python
 from host.runtime import images
-from host.services.pods import NAMESPACE, mounted_folders, pod_spec
+from host.services.pods import NAMESPACE, QUICK_FAILOVER, mounted_folders, pod_spec
 from host.services.program import Program
 
 NAME, GROUP, ROLE = "backup", "backup.steersman.io", "steersman:backup"
@@ -96,6 +96,7 @@ def _pod() -> dict[str, Any]:
     }
     return {
         "serviceAccountName": NAME,
+        "tolerations": [QUICK_FAILOVER],
         "securityContext": {"runAsNonRoot": True, "runAsUser": NOBODY, "runAsGroup": NOBODY},
         "containers": [container],
         "volumes": spec["volumes"],

@@ -14,7 +14,7 @@ from steersman.config import APISERVER_NAME
 from steersman.server.pki import AUTHORITY_DAYS, Authority
 
 from host.plan.common_flags import APISERVER_PORT, python
-from host.services.pods import NAMESPACE, mounted_folders, pod_spec
+from host.services.pods import NAMESPACE, QUICK_FAILOVER, mounted_folders, pod_spec
 from host.services.program import Program
 
 NAME, CERTIFICATE, PORT = "dashboard", "dashboard-tls", 8443
@@ -109,6 +109,7 @@ def _pod(cluster: str) -> dict[str, Any]:
     secret, authority = {"secret": {"secretName": CERTIFICATE}}, {"configMap": {"name": "kube-root-ca.crt"}}
     return {
         "serviceAccountName": NAME,
+        "tolerations": [QUICK_FAILOVER],
         "automountServiceAccountToken": False,
         "securityContext": {
             "runAsNonRoot": True,

@@ -196,6 +196,15 @@ class PodServices(ServiceManager):
         return run("ctr", "--address", self._machine.containerd_socket, "--namespace", "k8s.io", *words)
 
 
+# For addons with the strategy Recreate, which would otherwise wait five minutes for an unreachable node.
+QUICK_FAILOVER = {
+    "key": "node.kubernetes.io/unreachable",
+    "operator": "Exists",
+    "effect": "NoExecute",
+    "tolerationSeconds": 10,
+}
+
+
 def mounted_folders() -> list[Path]:
     """Return the folders that the programs of this computer need, without those inside of others."""
     python = [Path(each).resolve() for each in (sys.prefix, sys.base_prefix, *sys.path) if Path(each).is_dir()]

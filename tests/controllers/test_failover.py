@@ -1,6 +1,7 @@
 """Pods of an unreachable node: replaced within seconds, and deleted only after 300 s."""
 
 import asyncio
+import json
 from contextlib import asynccontextmanager
 from datetime import timedelta
 
@@ -9,7 +10,7 @@ from steersman import testing, until
 from steersman.apps.v1 import Deployment
 from steersman.clock import current_clock
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Pod, Service
-from steersman.rules.conditions import condition, is_ready, is_terminating, set_condition
+from steersman.rules.conditions import condition, is_active, is_ready, is_terminating, set_condition
 from steersman.rules.nodes import failover
 from steersman.rules.nodes.heartbeats import FAILOVER, FENCED
 from steersman.testing import run_virtual
@@ -163,17 +164,26 @@ def test_a_replacement_serves_until_the_returned_pod_is_ready(recovers):
     run_virtual(main())
 
 
-@pytest.mark.parametrize(("mode", "is_replaced"), [("ReadWriteOnce", False), ("ReadWriteMany", True)])
+@pytest.mark.parametrize(
+    ("mode", "is_replaced"),
+    [
+        ("ReadWriteOnce", False),
+        ("ReadWriteOncePod", False),
+        ("ReadWriteOnce ReadOnlyMany", False),
+        ("ReadOnlyMany", True),
+        ("ReadWriteMany", True),
+    ],
+)
 def test_a_pod_with_a_claim_is_replaced_only_if_both_can_use_it(mode, is_replaced):
     def mount(template):
         template.spec.volumes.add(name="data").volume_source.persistent_volume_claim.claim_name = "data"
 
     async def main():
         async with cluster() as (api, nodes):
-            volume = PersistentVolume(metadata={"name": "data"}, spec={"access_modes": [mode]})
+            volume = PersistentVolume(metadata={"name": "data"}, spec={"access_modes": mode.split()})
             volume.spec.capacity["storage"] = "1Gi"
             volume.spec.persistent_volume_source.host_path.path = "/data"
-            claim = PersistentVolumeClaim(metadata={"name": "data"}, spec={"access_modes": [mode]})
+            claim = PersistentVolumeClaim(metadata={"name": "data"}, spec={"access_modes": mode.split()})
             claim.spec.resources.requests["storage"] = "1Gi"
             await api.persistentvolumes.create(volume)
             await api.persistentvolumeclaims.create(claim)
@@ -183,6 +193,61 @@ def test_a_pod_with_a_claim_is_replaced_only_if_both_can_use_it(mode, is_replace
             assert len(await placed(api)) == 1 + is_replaced
             reason = condition(await api.pods.get(name), failover.NODE_UNREACHABLE).reason
             assert reason == (failover.REPLACEABLE if is_replaced else failover.VOLUME_IN_USE)
+            await asyncio.sleep(200)
+            assert len(await placed(api, is_ready)) == (mode != "ReadWriteOncePod")
+
+    run_virtual(main())
+
+
+async def set_strategy(api, strategy):
+    patch = {"spec": {"strategy": {"rollingUpdate": None, **strategy}}}
+    await api.deployments.patch("web", json.dumps(patch).encode())
+
+
+@pytest.mark.parametrize(
+    "strategy",
+    [{"type": "Recreate"}, *({"rollingUpdate": {"maxSurge": each, "maxUnavailable": 1}} for each in (0, "0%"))],
+)
+def test_a_strategy_without_surge_has_no_early_replacement_whenever_it_is_set(strategy):
+    async def main():
+        async with cluster() as (api, nodes):
+            [(name, node)] = (before := await deploy(api, 1)).items()
+            await set_strategy(api, strategy)
+            await nodes[node].stop()
+            await asyncio.sleep(100)
+            assert await placed(api) == before
+            assert "deployment web" in condition(await api.pods.get(name), failover.NODE_UNREACHABLE).message
+            await set_strategy(api, {"type": "RollingUpdate"})
+            await asyncio.sleep(20)
+            assert len(await placed(api)) == 2
+            await set_strategy(api, strategy)
+            await asyncio.sleep(20)
+            assert await placed(api) == before
+            await asyncio.sleep(200)
+            assert len(await placed(api, is_ready)) == 1
+
+    run_virtual(main())
+
+
+def test_recreate_waits_for_an_unreachable_pod_and_not_for_a_failed_one():
+    def change(deployment):
+        deployment.spec.template.spec.containers[0].image = "web:2"
+
+    async def main():
+        async with cluster() as (api, nodes):
+            [failed] = await deploy(api, 1)
+            await set_strategy(api, {"type": "Recreate"})
+            await api.pods.modify(failed, lambda pod: setattr(pod.status, "phase", "Failed"), status=True)
+            await asyncio.sleep(20)
+            [node] = (await placed(api, is_active)).values()
+            await nodes[node].stop()
+            await asyncio.sleep(20)
+            await api.deployments.modify("web", change)
+            await asyncio.sleep(100)
+            assert not await placed(api, is_active)
+            await nodes[node].resume()
+            await asyncio.sleep(60)
+            assert len(await placed(api, is_active)) == 1
 
     run_virtual(main())
 

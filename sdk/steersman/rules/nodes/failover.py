@@ -23,6 +23,7 @@ TOLERATION_S = 300
 NODE_UNREACHABLE = "NodeUnreachable"
 # Reasons of that condition.
 REPLACEABLE, VOLUME_IN_USE, EVICTIONS_SUSPENDED = "Replaceable", "VolumeInUse", "EvictionsSuspended"
+NO_SURGE = "NoSurge"
 NODE_RETURNED = "NodeReturned"
 
 # Annotation of a replacement: the name of the pod that it was started for, or that the replaced pod was started for.
@@ -81,6 +82,15 @@ def exclusive_claims(pod: Pod, claims: Iterable[PersistentVolumeClaim]) -> list[
         pod: the pod. The replacement gets ephemeral volumes of its own.
         claims: claims of its namespace. A missing one counts as exclusive.
     """
-    shared = {claim.metadata.name for claim in claims if SHARED_ACCESS_MODES.intersection(claim.spec.access_modes)}
-    names = (volume.volume_source.persistent_volume_claim.claim_name for volume in pod.spec.volumes)
-    return [name for name in names if name and name not in shared]
+    modes = {claim.metadata.name: set(claim.spec.access_modes) for claim in claims}
+    uses = (volume.volume_source.persistent_volume_claim for volume in pod.spec.volumes)
+    return [
+        use.claim_name
+        for use in uses
+        if use.claim_name and not _is_shared(modes.get(use.claim_name, set()), use.read_only)
+    ]
+
+
+def _is_shared(modes: set[str], is_read_only: bool) -> bool:
+    # ReadOnlyMany beside ReadWriteOnce allows many readers, and still one writer.
+    return "ReadWriteMany" in modes or ("ReadOnlyMany" in modes and (is_read_only or len(modes) == 1))
