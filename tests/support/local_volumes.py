@@ -172,3 +172,18 @@ class Staged:
 
     def expand(self) -> Any:
         return self._node("NodeExpandVolume", volume_path=str(self.target))
+
+
+def send_pass(source: Driver, target: Driver, volume: str, *, is_final: bool = False, chunks: int = 10_000) -> int:
+    """Send up to some chunks of a pass, and return the length of their data."""
+    ids = {"volume_id": volume, "move_id": "m"}
+    progress = target.call("VolumeReceiver", "GetProgress", **ids)
+    sent = source.call("VolumeSender", "StartPass", volume_id=volume, progress=progress, is_final=is_final)
+    offset, length = progress.offset, 0
+    for _ in range(chunks):
+        chunk = source.call("VolumeSender", "ReadChunk", transfer_pass=sent, offset=offset)
+        target.call("VolumeReceiver", "WriteChunk", transfer=ids, transfer_pass=sent, chunk=chunk)
+        offset, length = chunk.end, length + sum(len(each.data) for each in chunk.ranges)
+        if offset == sent.bytes:
+            break
+    return length

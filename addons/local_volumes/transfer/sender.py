@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import secrets
 import time
@@ -116,7 +117,7 @@ class Sender:
         chunk, left = csi.TransferChunk(offset=request.offset, end=current.bytes), CHUNK_BYTES
         with self._differences(request.transfer_pass.base, current, request.offset) as (image, found):
             for each in found:
-                data = b"" if each.is_hole else os.pread(image, min(each.end - each.start, left), each.start)
+                data = b"" if each.is_hole else self._read(image, each.start, min(each.end - each.start, left))
                 length = each.end - each.start if each.is_hole else len(data)
                 chunk.ranges.add(offset=each.start, length=length, data=data)
                 left -= len(data)
@@ -126,6 +127,22 @@ class Sender:
             # The copy must not displace the cached files of pods.
             os.posix_fadvise(image, 0, chunk.end, os.POSIX_FADV_DONTNEED)
         return chunk
+
+    def _read(self, image: int, offset: int, length: int) -> bytes:
+        """Read a whole range. A read stops short before a bad block, and only the next one reports the error."""
+        data = b""
+        try:
+            while len(data) < length:
+                more = os.pread(image, length - len(data), offset + len(data))
+                if not more:
+                    raise OSError(errno.EIO, "the image ends early")
+                data += more
+        except OSError as error:
+            raise OSError(
+                f"node {self._pool.node} cannot read the volume at byte {offset + len(data)}: {error.strerror}; "
+                "check its disk, or restore the claim from a backup"
+            ) from error
+        return data
 
     def end_sending(self, request: csi.TransferReference) -> csi.TransferResponse:
         """Delete the snapshots of a volume."""

@@ -13,7 +13,8 @@ import grpc
 import pytest
 
 from addons.local_volumes.transfer.extents import punch_hole
-from tests.support.local_volumes import BLOCK, MIB, Driver, running_driver
+from tests.support.bad_blocks import bad_blocks
+from tests.support.local_volumes import BLOCK, MIB, Driver, running_driver, send_pass
 
 pytestmark = pytest.mark.root
 
@@ -24,21 +25,6 @@ PAGE = 4096
 def drivers() -> Iterator[tuple[Driver, Driver]]:
     with running_driver() as source, running_driver(node="n2") as target:
         yield source, target
-
-
-def copy(source: Driver, target: Driver, volume: str, *, is_final: bool = False, chunks: int = 10_000) -> int:
-    """Send up to some chunks of a pass, and return the length of their data."""
-    ids = {"volume_id": volume, "move_id": "m"}
-    progress = target.call("VolumeReceiver", "GetProgress", **ids)
-    sent = source.call("VolumeSender", "StartPass", volume_id=volume, progress=progress, is_final=is_final)
-    offset, length = progress.offset, 0
-    for _ in range(chunks):
-        chunk = source.call("VolumeSender", "ReadChunk", transfer_pass=sent, offset=offset)
-        target.call("VolumeReceiver", "WriteChunk", transfer=ids, transfer_pass=sent, chunk=chunk)
-        offset, length = chunk.end, length + sum(len(each.data) for each in chunk.ranges)
-        if offset == sent.bytes:
-            break
-    return length
 
 
 def scribble(image: Path, chance: random.Random) -> None:
@@ -59,16 +45,16 @@ def test_the_copy_is_exact_after_random_writes_and_interrupted_passes(drivers: t
     volume = source.create("random", 16, BLOCK).volume_id
     for number in range(3):
         scribble(source.image(volume), chance)
-        copy(source, target, volume, chunks=1)
+        send_pass(source, target, volume, chunks=1)
         scribble(source.image(volume), chance)
         if number == 1:
             for each in drivers:
                 each.kill()
                 each.start()
-        copy(source, target, volume)
+        send_pass(source, target, volume)
     with pytest.raises(grpc.RpcError, match="does not have the complete copy"):
         target.call("VolumeReceiver", "PublishCopy", volume_id=volume, move_id="m")
-    copy(source, target, volume, is_final=True)
+    send_pass(source, target, volume, is_final=True)
     target.call("VolumeReceiver", "PublishCopy", volume_id=volume, move_id="m")
     assert target.image(volume).read_bytes() == source.image(volume).read_bytes()
 
@@ -78,10 +64,10 @@ def test_a_later_pass_has_only_the_difference(drivers: tuple[Driver, Driver]) ->
     volume = source.create("sparse", 1024, BLOCK).volume_id
     with source.image(volume).open("r+b", buffering=0) as image:
         image.write(os.urandom(4 * MIB))
-        assert copy(source, target, volume) == 4 * MIB
-        assert copy(source, target, volume) == 0
+        assert send_pass(source, target, volume) == 4 * MIB
+        assert send_pass(source, target, volume) == 0
         os.pwrite(image.fileno(), b"x", MIB)
-    assert PAGE <= copy(source, target, volume, is_final=True) < MIB
+    assert PAGE <= send_pass(source, target, volume, is_final=True) < MIB
 
 
 def test_a_copy_stops_before_the_disk_below_the_pool_is_full(drivers: tuple[Driver, Driver], tmp_path: Path) -> None:
@@ -96,19 +82,34 @@ def test_a_copy_stops_before_the_disk_below_the_pool_is_full(drivers: tuple[Driv
     subprocess.run(["mount", "-o", "loop", disk, target.root], check=True)
     try:
         target.start("--pool-size", "1Gi")
-        copy(source, target, volume, chunks=2)
+        send_pass(source, target, volume, chunks=2)
         free = os.statvfs(target.root)
         with (target.root / "other").open("wb") as file:
             os.posix_fallocate(file.fileno(), 0, free.f_bavail * free.f_frsize - 100 * MIB)
         with pytest.raises(grpc.RpcError, match="the disk of node n3 is full"):
-            copy(source, target, volume)
+            send_pass(source, target, volume)
         (target.root / "other").unlink()
         subprocess.run(["sync", "-f", target.root], check=True)
-        copy(source, target, volume)
+        send_pass(source, target, volume)
         assert (target.root / "pool/incoming" / volume / "image").read_bytes() == source.image(volume).read_bytes()
     finally:
         target.clean_up()
         subprocess.run(["umount", "--lazy", target.root], check=False)
+
+
+def test_a_read_error_stops_a_pass_and_leaves_no_gap(drivers: tuple[Driver, Driver]) -> None:
+    target = drivers[1]
+    with running_driver() as source:
+        volume = source.create("bad", 16, BLOCK).volume_id
+        with source.image(volume).open("r+b") as image:
+            image.write(os.urandom(MIB // 2))
+        sent = source.call("VolumeSender", "StartPass", volume_id=volume, is_final=True)
+        snapshot = source.root / "pool/outgoing" / sent.id / "image"
+        with bad_blocks(snapshot, MIB // 4), pytest.raises(grpc.RpcError, match=f"n1 cannot read .* {MIB // 4}: Input"):
+            source.call("VolumeSender", "ReadChunk", transfer_pass=sent)
+        send_pass(source, target, volume, is_final=True)
+        target.call("VolumeReceiver", "PublishCopy", volume_id=volume, move_id="m")
+        assert target.image(volume).read_bytes() == source.image(volume).read_bytes()
 
 
 @pytest.mark.parametrize(
