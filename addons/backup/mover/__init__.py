@@ -2,8 +2,9 @@
 
 program.py    the entry point
 tasks.py      the tasks, and the layout of a backup in the repository
-restic.py     the program restic
+restic.py     the program restic; restic_errors.py reads its errors
 volumes.py    saves and restores the data of a claim
+files/        the listing of a volume's files, and the checks against it
 objects.py    reads the objects of a cluster, and creates them again
 selection.py  which objects are saved, and which are restored. Pure.
 """

@@ -47,6 +47,10 @@ class ResticFailed(StepFailed):
         self.is_out_of_space = is_out_of_space
 
 
+class SnapshotIncomplete(StepFailed):
+    """restic could not read a file, or the record of it in the parent snapshot."""
+
+
 class RepositoryLocked(ResticFailed):
     """Another restic has locked the repository, or was killed while it had."""
 
@@ -110,7 +114,7 @@ class Restic:
                 process.wait()
                 reader.join()
         if errors.unreadable:
-            raise StepFailed(errors.describe_unreadable())
+            raise SnapshotIncomplete(errors.describe_unreadable())
         code = process.returncode
         if cut_off or not (code == 0 or (code == _INCOMPLETE and errors.has_vanished_file)):
             raise self._failure(words[0], cut_off, code, errors)

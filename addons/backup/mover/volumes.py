@@ -18,10 +18,10 @@ from typing import IO
 
 from addons.backup.model import StepFailed, format_size
 from addons.backup.mover.files import extraction, listing, restic_trees
-from addons.backup.mover.files.archive import Archive
+from addons.backup.mover.files.archive import Archive, check_archivable
 from addons.backup.mover.files.read_back import ContentDiffers, ReadBack, has_content
 from addons.backup.mover.files.tree import Tree
-from addons.backup.mover.restic import PROGRESS_S, RepositoryLocked, Restic, ResticFailed
+from addons.backup.mover.restic import PROGRESS_S, RepositoryLocked, Restic, ResticFailed, SnapshotIncomplete
 
 # Linux capabilities that a mover needs beyond the defaults of the runtime. Without SYS_ADMIN, the kernel hides the
 # attributes trusted.*, in which overlayfs and GlusterFS keep their state, and refuses to set them and security.*.
@@ -103,9 +103,11 @@ def _save_files(restic: Restic, tags: Sequence[str], claim: MountedClaim, show: 
     try:
         with path.open("w+b") as listed:
             path.chmod(0o600)
-            listing.write(listed, _Progress(show, "listing", claim).over(Tree(claim.path).scan(is_live=claim.is_live)))
+            entries = map(check_archivable, Tree(claim.path).scan(is_live=claim.is_live))
+            listing.write(listed, _Progress(show, "listing", claim).over(entries))
             # Writes through mmap may leave the times of a file as they were, and restic then skips it.
-            with suppress(ContentDiffers):
+            # It also reports damage in the parent snapshot like an unreadable file.
+            with suppress(ContentDiffers, SnapshotIncomplete):
                 return _store_files(restic, tags, claim, listed, show, reads_all=False)
             return _store_files(restic, tags, claim, listed, show, reads_all=True)
     finally:

@@ -106,6 +106,17 @@ class Archive(Iterator[Member]):
         return data
 
 
+def check_archivable(entry: Entry) -> Entry:
+    """Return an entry, or raise StepFailed if `restic dump` would stop at it."""
+    for name, _ in entry.attributes:
+        if b"=" in name and entry.is_archived:
+            raise StepFailed(
+                f"restic cannot read back the attribute {name.decode(errors='replace')!r} of {quote(entry.path)}; "
+                "give it a name without '='"
+            )
+    return entry
+
+
 def data_ranges(chunk: bytes) -> Iterator[tuple[int, int]]:
     """Yield the start and the end of each run of blocks that are not all zeros."""
     if _ZEROS.startswith(chunk):

@@ -22,7 +22,7 @@ _PATH_MAX = 4096
 
 def unreadable(path: bytes, cause: str | None) -> StepFailed:
     """Return the error for a file that a backup would lack."""
-    return StepFailed(f"cannot read {quote(path)}: {cause}; repair, move or delete the file")
+    return StepFailed(f"cannot read {quote(path)}: {cause}; check the file and its disk")
 
 
 class Tree:
