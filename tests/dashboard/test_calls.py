@@ -133,6 +133,28 @@ async def test_values_of_secrets_are_hidden_and_survive_edits(site: Site) -> Non
     assert dict((await site.plane.api.secrets.get("keys", namespace="shop")).data) == {"a": b"3", "b": b"2"}
 
 
+async def test_no_page_shows_a_secrets_values_or_their_copy_in_an_annotation(site: Site) -> None:
+    def applied(value: str) -> Secret:
+        annotations = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps({"stringData": {"a": value}})}
+        return Secret(
+            metadata={"name": "db", "namespace": "shop", "annotations": annotations}, string_data={"a": value}
+        )
+
+    client = site.plane.api.secrets
+    await client.create(applied("hunter1"))
+    stored = await client.update(applied("hunter2"))
+    asked = {"resource": "secrets", "namespace": "shop", "name": "db"}
+    original = (await site.call("Object", **asked))["manifest"]
+    edited = original.replace("  annotations:\n", "  annotations:\n    checked: today\n")
+    diff = await site.call("Edit", object=asked, original=original, manifest=edited)
+    timeline = str(await site.call("Timeline", **asked))
+    assert "data.a" in timeline
+    for shown in (original, str(diff), timeline):
+        assert "hunter" not in shown and "aHVudGVy" not in shown
+    found = await client.get("db", namespace="shop")
+    assert dict(found.metadata.annotations) == {**stored.metadata.annotations, "checked": "today"}
+
+
 async def test_workloads_are_scaled_restarted_and_deleted(site: Site) -> None:
     client = site.plane.api.deployments
     await site.call("Scale", object=WEB, replicas=1)

@@ -32,9 +32,21 @@ def _tidy(data: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def mask_secrets(before: dict[str, Any], after: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Mask the values of a Secret; changed ones stay recognizable."""
+    """Mask the values of a Secret; changed ones stay recognizable.
+
+    Its annotations are masked too, because kubectl and other programs copy the whole Secret into one.
+    """
+    before, after = _mask_maps(before, after, "data", "stringData")
+    masked = _mask_maps(before.get("metadata", {}), after.get("metadata", {}), "annotations")
+    for state, metadata in zip((before, after), masked, strict=True):
+        if metadata:
+            state["metadata"] = metadata
+    return before, after
+
+
+def _mask_maps(before: dict[str, Any], after: dict[str, Any], *fields: str) -> tuple[dict[str, Any], dict[str, Any]]:
     before, after = dict(before), dict(after)
-    for field in ("data", "stringData"):
+    for field in fields:
         old, new = before.get(field, {}), after.get(field, {})
         hidden_old = {key: HIDDEN if new.get(key, value) == value else BEFORE for key, value in old.items()}
         hidden_new = {key: HIDDEN if old.get(key, value) == value else AFTER for key, value in new.items()}

@@ -12,6 +12,8 @@ from steersman.messages import codec
 from steersman.meta.v1.object_meta_pb2 import ManagedFieldsEntry
 from steersman.rules.owners import controller_of
 
+from steer.apply.diff import mask_secrets
+
 if TYPE_CHECKING:
     from steersman.core.v1 import ContainerStatus, Event
     from steersman.history.v1.history_pb2 import Change
@@ -82,7 +84,9 @@ def version_entries(
         elif type == "DELETED":
             found.append(TimelineEntry(when, user, "deleted", DELETED, about, index))
         elif before is not None:
-            changes = differences(codec.encode(before), codec.encode(obj))
+            states = codec.encode(before), codec.encode(obj)
+            is_secret = obj.DESCRIPTOR.full_name == "steersman.core.v1.Secret"
+            changes = differences(*(mask_secrets(*states) if is_secret else states))
             if changes:
                 who = user or _writer(obj, before, changes)
                 found.append(TimelineEntry(when, who, _shown(changes), CHANGED, about, index))

@@ -149,7 +149,8 @@ def _earlier_entries(
 async def _versions(client: ResourceClient[Any], name: str, namespace: str, obj: Object) -> list[tuple[str, Any]]:
     """Return the versions in the apiserver's watch cache, oldest first; none if watching is not allowed."""
     since = "1"
-    for _ in range(2):
+    # The creation of the namespace and the size of the cache each limit the past.
+    for _ in range(3):
         try:
             return await _versions_since(client, name, namespace, obj, since)
         except errors.Expired as error:

@@ -109,6 +109,7 @@ def _manifest(obj: Message) -> str:
     """Return an object as YAML, without the values of Secrets."""
     data = printers.to_data(obj)
     if data["kind"] == "Secret":
+        data, _ = diff.mask_secrets(data, data)
         data["data"] = dict.fromkeys(data.get("data", {}), HIDDEN)
     return files.yaml_of([data])
 
