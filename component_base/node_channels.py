@@ -12,6 +12,9 @@ if TYPE_CHECKING:
     import grpc
     from steersman.core.v1 import Node
 
+# Metadata of a stream to a pod. The node may still run an earlier pod of the same name.
+POD_UID_KEY = "steersman-pod-uid"
+
 NodeChannel = Callable[[str, str], "Channel | grpc.aio.Channel"]
 """Opens a channel to a node agent, from the node's name and the agent's address."""
 

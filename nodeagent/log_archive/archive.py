@@ -24,7 +24,7 @@ from steersman.core.v1.pod_pb2 import Pod
 
 from nodeagent.config import AgentConfig
 from nodeagent.log_archive import retention
-from nodeagent.log_archive.log_files import LABELS
+from nodeagent.log_archive.log_files import CREATED, LABELS
 from nodeagent.log_archive.priority import lower_priority
 from nodeagent.log_archive.retention import ArchivedLog
 from nodeagent.log_archive.stored_log import COMPRESSED, compress
@@ -53,19 +53,22 @@ class LogArchive:
         self._has_new = True
 
     def record_labels(self, pod: Pod) -> None:
-        """Write the labels of a pod next to its logs, where searches find them, also after the end of the pod.
+        """Write a pod's labels and time of creation next to its logs, where searches find them even after its end.
 
         A failure is logged. It must not keep the pod from running.
         """
         metadata = pod.metadata
-        path = self._folders.logs(metadata.namespace, metadata.name, metadata.uid) / LABELS
-        text = json.dumps(dict(metadata.labels), sort_keys=True)
+        folder = self._folders.logs(metadata.namespace, metadata.name, metadata.uid)
+        texts = {
+            folder / CREATED: str(metadata.creation_timestamp.seconds),
+            folder / LABELS: json.dumps(dict(metadata.labels), sort_keys=True),
+        }
         try:
-            if path.exists() and path.read_text() == text:
-                return
-            path.parent.mkdir(0o755, parents=True, exist_ok=True)
-            # Not synced: every start of a container waits for this, and repairs the file.
-            atomic_file.write(path, text, sync=False)
+            for path, text in texts.items():
+                if not path.exists() or path.read_text() != text:
+                    folder.mkdir(0o755, parents=True, exist_ok=True)
+                    # Not synced: every start of a container waits for this, and repairs the file.
+                    atomic_file.write(path, text, sync=False)
         except OSError as error:
             log.warning("cannot record labels for log searches", pod=metadata.name, error=str(error))
 
@@ -97,6 +100,7 @@ class LogArchive:
                 for path in sorted(folder.glob("*/*.log*")):
                     self.keep(path)
                 if (self._folders.log_archive / folder.name).is_dir():
+                    self.keep(folder / CREATED)
                     self.keep(folder / LABELS)
             except OSError as error:
                 log.warning("cannot keep logs of removed pod", pod=folder.name, error=str(error))
@@ -167,10 +171,10 @@ class LogArchive:
 
 
 def _remove_empty(pod: Path) -> None:
-    """Remove the empty directories of a pod, and its own if nothing but labels is left."""
+    """Remove the empty directories of a pod, and its own if no log is left."""
     for container in pod.glob("*/"):
         with contextlib.suppress(OSError):
             container.rmdir()
-    if all(path.name == LABELS for path in pod.iterdir()):
+    if all(path.name in (CREATED, LABELS) for path in pod.iterdir()):
         with contextlib.suppress(OSError):
             file_tree.remove(pod)

@@ -17,6 +17,8 @@ from nodeagent.log_archive.stored_log import COMPRESSED, StoredLog
 
 # File with the labels of a pod, next to its logs.
 LABELS = "labels.json"
+# File with the Unix time at which the apiserver created the pod.
+CREATED = "created"
 
 
 @dataclass(frozen=True)
@@ -68,6 +70,15 @@ class LogFiles:
             except (OSError, ValueError):
                 continue
         return {}
+
+    def created_s(self, folder: str) -> int | None:
+        """Return when a pod was created; None for static pods, and for pods that an earlier release has started."""
+        for root in self._roots:
+            try:
+                return int((root / folder / CREATED).read_bytes()) or None
+            except (OSError, ValueError):
+                continue
+        return None
 
     def files(self, folder: str, container: str = "") -> list[LogFile]:
         """Return the logs of a pod; `container` selects one container."""

@@ -53,6 +53,7 @@ class Search:
         self._selector = selectors.parse(request.label_selector)
         self._since_ns = request.since_time.ToNanoseconds() if request.HasField("since_time") else 0
         self._until_ns = request.until_time.ToNanoseconds() if request.HasField("until_time") else 2**63
+        self._current = frozenset(request.current_pod_uids)
         self._matched = 0
         self._found = NewestLines(min(request.limit or LINES_MAX, LINES_MAX), FOUND_BYTES_MAX)
 
@@ -87,8 +88,11 @@ class Search:
         return unreadable
 
     def _selects(self, folder: str) -> bool:
-        namespace, name, _ = folder.split("_")
+        namespace, name, uid = folder.split("_")
         if self._request.namespace not in ("", namespace) or self._request.name not in ("", name):
+            return False
+        created_s = self._logs.created_s(folder)
+        if created_s is not None and created_s < self._request.pods_since_time.seconds and uid not in self._current:
             return False
         return not self._selector.requirements or self._selector.matches(self._logs.labels(folder))
 

@@ -29,6 +29,7 @@ from steersman.core.v1.pod_pb2 import (
 )
 from steersman.nodeagent.v1 import streams_pb2
 
+from component_base.node_channels import POD_UID_KEY
 from nodeagent.container_files import ContainerFileThreads
 from nodeagent.cri import logs
 from nodeagent.cri.exec import ExecExit, ExecOutput, ExecSession
@@ -114,12 +115,13 @@ class Streams:
             },
         )
 
-    def _guarded(self, serve: Callable[[Any], AsyncIterator[Any]]) -> Any:
+    def _guarded(self, serve: Callable[[Any, str], AsyncIterator[Any]]) -> Any:
         """Map errors to gRPC statuses."""
 
         async def guarded(request: Message, context: Context) -> AsyncIterator[Any]:
+            uid = next((str(value) for key, value in context.invocation_metadata() or () if key == POD_UID_KEY), "")
             try:
-                async for response in serve(request):
+                async for response in serve(request, uid):
                     yield response
             except (asyncio.CancelledError, GeneratorExit):
                 raise
@@ -131,9 +133,10 @@ class Streams:
 
         return guarded
 
-    def _find(self, pod_namespace: str, name: str) -> tuple[PodWorker, Pod]:
+    def _find(self, pod_namespace: str, name: str, uid: str) -> tuple[PodWorker, Pod]:
         worker = self._pods.find(pod_namespace, name)
-        if worker is None or worker.pod is None:
+        # An apiserver of an earlier release sends no UID.
+        if worker is None or worker.pod is None or uid not in ("", worker.identity.uid):
             raise PodNotFoundError(f"pod {pod_namespace}/{name} is not on this node")
         return worker, worker.pod
 
@@ -158,8 +161,8 @@ class Streams:
             raise NotRunningError(f"container {container.name} of pod {pod.metadata.name} is not running")
         return record
 
-    async def _logs(self, request: PodLogsRequest) -> AsyncIterator[PodLogsResponse]:
-        worker, pod = self._find(request.namespace, request.name)
+    async def _logs(self, request: PodLogsRequest, uid: str) -> AsyncIterator[PodLogsResponse]:
+        worker, pod = self._find(request.namespace, request.name, uid)
         container = self._container(pod, request.container)
         record = _record_for_logs(worker, pod, container.name, previous=request.previous)
         since = None
@@ -183,14 +186,14 @@ class Streams:
         except FileNotFoundError as error:
             raise PodNotFoundError(f"container {record.name} has no log") from error
 
-    async def _exec(self, requests: AsyncIterator[PodExecRequest]) -> AsyncIterator[PodExecResponse]:
+    async def _exec(self, requests: AsyncIterator[PodExecRequest], uid: str) -> AsyncIterator[PodExecResponse]:
         first = await anext(aiter(requests), None)
         if first is None or not first.HasField("start"):
             raise BadRequestError("the first message must be start")
         start = first.start
         if not start.command:
             raise BadRequestError("start.command must name a program")
-        worker, pod = self._find(start.namespace, start.name)
+        worker, pod = self._find(start.namespace, start.name, uid)
         record = self._running(worker, pod, start.container)
         async with self._command(pod, record, start) as session, _beside(_feed(session, requests)):
             async for piece in session.output():
@@ -225,12 +228,12 @@ class Streams:
                 session = await stack.enter_async_context(ExecSession(url, stdin=start.stdin, tty=start.tty))
             yield session
 
-    async def _attach(self, requests: AsyncIterator[PodAttachRequest]) -> AsyncIterator[PodAttachResponse]:
+    async def _attach(self, requests: AsyncIterator[PodAttachRequest], uid: str) -> AsyncIterator[PodAttachResponse]:
         first = await anext(aiter(requests), None)
         if first is None or not first.HasField("start"):
             raise BadRequestError("the first message must be start")
         start = first.start
-        worker, pod = self._find(start.namespace, start.name)
+        worker, pod = self._find(start.namespace, start.name, uid)
         container = self._container(pod, start.container)
         if start.stdin and not container.stdin:
             raise BadRequestError(f"container {container.name} of pod {start.name} reads no standard input")
@@ -308,7 +311,7 @@ class Streams:
             yield piece
 
     async def _port_forward(
-        self, requests: AsyncIterator[PodPortForwardRequest]
+        self, requests: AsyncIterator[PodPortForwardRequest], uid: str
     ) -> AsyncIterator[PodPortForwardResponse]:
         first = await anext(aiter(requests), None)
         if first is None or not first.HasField("start"):
@@ -316,7 +319,7 @@ class Streams:
         start = first.start
         if not 0 < start.port < 65536:
             raise BadRequestError(f"start.port {start.port} is not a port")
-        worker, pod = self._find(start.namespace, start.name)
+        worker, pod = self._find(start.namespace, start.name, uid)
         sandbox = worker.runtime.sandbox
         if sandbox is None:
             raise NotRunningError(f"pod {start.name} is not running")

@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from steersman.core.v1 import Node
+from steersman.core.v1 import Node, Pod
 from steersman.rbac.v1 import Role, RoleBinding
 from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
@@ -112,6 +112,22 @@ def test_logs_of_an_earlier_namespace_with_the_same_name_stay_hidden(
     nodes[0].write(nodes[0].pod("old", namespace), "secret", since=datetime.now(UTC) - timedelta(days=1))
     assert cluster.steer("grep", "secret", "-n", namespace) == ""
     assert "secret" in cluster.steer("grep", "secret", "-A")
+
+
+def test_lines_of_a_pod_that_outlived_an_earlier_namespace_stay_hidden(
+    cluster: Cluster, namespace: str, nodes: list[NodeLogs]
+) -> None:
+    now = datetime.now(UTC)
+    pods = [Pod(metadata={"name": "db", "namespace": namespace, "uid": uid}) for uid in ("earlier", "current")]
+    for pod, created in zip(pods, (now - timedelta(days=1), now), strict=True):
+        pod.metadata.creation_timestamp.FromDatetime(created)
+        nodes[0].archive.record_labels(pod)
+        nodes[0].write(pod, f"{pod.metadata.uid} tenant", since=now)
+    assert cluster.steer("grep", "tenant", "-n", namespace, "--no-prefix") == "current tenant\n"
+    for pod in pods:
+        nodes[0].remove(pod)
+    assert cluster.steer("grep", "tenant", "-n", namespace, "--no-prefix") == "current tenant\n"
+    assert "earlier tenant" in cluster.steer("grep", "tenant", "-A")
 
 
 def test_the_right_to_read_logs_is_needed(cluster: Cluster, shop: str) -> None:

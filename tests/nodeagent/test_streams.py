@@ -23,6 +23,7 @@ from steersman.core.v1 import (
     TerminalSize,
 )
 
+from component_base.node_channels import POD_UID_KEY
 from nodeagent.rpc.streams import SERVICE
 from tests.nodeagent.cluster import Cluster
 
@@ -51,14 +52,14 @@ spec:
 """
 
 
-async def logs(channel: grpc.aio.Channel, **request: object) -> bytes:
+async def logs(channel: grpc.aio.Channel, uid: str = "", **request: object) -> bytes:
     call = channel.unary_stream(
         f"/{SERVICE}/Logs",
         request_serializer=PodLogsRequest.SerializeToString,
         response_deserializer=PodLogsResponse.FromString,
     )
     asked = PodLogsRequest(namespace="default", name="talker", **request)
-    return b"".join([each.data async for each in call(asked, timeout=20)])
+    return b"".join([each.data async for each in call(asked, timeout=20, metadata=((POD_UID_KEY, uid),))])
 
 
 async def execute(channel: grpc.aio.Channel, requests: Iterable[PodExecRequest]) -> tuple[bytes, bytes, int]:
@@ -103,6 +104,8 @@ async def test_logs(cluster: Cluster) -> None:
         assert sorted((await logs(channel)).splitlines()) == sorted(everything.splitlines())
         assert (await logs(channel, tail_lines=1)).count(b"\n") == 1
         assert await logs(channel, tail_lines=0) == b""
+        with pytest.raises(grpc.aio.AioRpcError, match="is not on this node"):
+            await logs(channel, uid="of-a-later-pod-with-this-name")
         assert await logs(channel, limit_bytes=4) in (b"line", b"prob")
         assert await logs(channel, since_seconds=3600) == await logs(channel)
         stamped = (await logs(channel, timestamps=True)).splitlines()

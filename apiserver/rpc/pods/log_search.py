@@ -115,9 +115,15 @@ class LogSearchHandlers:
     """Handler of Pods/SearchLogs."""
 
     def __init__(
-        self, namespaces: Registry, nodes: Registry, pipeline: RequestPipeline, node_channel: NodeChannel
+        self,
+        namespaces: Registry,
+        pods: Registry,
+        nodes: Registry,
+        pipeline: RequestPipeline,
+        node_channel: NodeChannel,
     ) -> None:
         self._namespaces = namespaces
+        self._pods = pods
         self._nodes = nodes
         self._pipeline = pipeline
         self._node_channel = node_channel
@@ -148,6 +154,13 @@ class LogSearchHandlers:
         created = namespace.metadata.creation_timestamp
         if created.ToNanoseconds() > request.since_time.ToNanoseconds():
             request.since_time.CopyFrom(created)
+        # The time of a line is not enough: a pod can outlive its namespace on a node that is cut off.
+        request.pods_since_time.CopyFrom(created)
+        # An apiserver whose clock is behind creates pods that seem older than their namespace.
+        pods = await self._pods.select(WatchSelector(request.namespace, request.name))
+        request.current_pod_uids[:] = [
+            pod.metadata.uid for pod in pods if pod.metadata.creation_timestamp.seconds < created.seconds
+        ]
 
     def _ask(self, node: Node, request: PodSearchLogsRequest) -> NodeLines:
         name, address = node.metadata.name, address_of(node)

@@ -33,5 +33,5 @@ def pod_methods(
         **EvictionHandlers(pods, registries[BUDGETS], pipeline, clock).methods(),
         **PodPartHandlers(pods, pipeline).methods(),
         **StreamHandlers(pods, registries[NODES], pipeline, node_channel).methods(),
-        **LogSearchHandlers(registries[NAMESPACES], registries[NODES], pipeline, node_channel).methods(),
+        **LogSearchHandlers(registries[NAMESPACES], pods, registries[NODES], pipeline, node_channel).methods(),
     }

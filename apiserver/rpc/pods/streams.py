@@ -15,6 +15,7 @@ from steersman.core.v1.pod_pb2 import (
     PodPortForwardRequest,
     PodPortForwardStart,
 )
+from steersman.rules.pods.static_pods import uid_on_node
 
 from apiserver import errors
 from apiserver.admission.plugin import CONNECT, WriteAttributes
@@ -22,7 +23,7 @@ from apiserver.authn.user import User
 from apiserver.registry.registry import Registry
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
-from component_base.node_channels import NodeChannel, address_of
+from component_base.node_channels import POD_UID_KEY, NodeChannel, address_of
 
 _STREAMS = "/steersman.nodeagent.v1.Streams/"
 
@@ -50,9 +51,9 @@ class StreamHandlers:
     async def logs(self, user: User, request: bytes, context: HandlerContext) -> AsyncIterator[bytes]:
         """Pods/Logs."""
         decoded = PodLogsRequest.FromString(request)
-        node, channel = await self._node_of(decoded.namespace, decoded.name)
+        node, uid, channel = await self._node_of(decoded.namespace, decoded.name)
         method: Any = channel.unary_stream(f"{_STREAMS}Logs")
-        call = method(request)
+        call = method(request, metadata=((POD_UID_KEY, uid),))
         async for response in self._relay(node, call):
             yield response
 
@@ -95,7 +96,7 @@ class StreamHandlers:
     async def _duplex(
         self, verb: str, namespace: str, name: str, first: bytes, rest: AsyncIterator[bytes]
     ) -> AsyncIterator[bytes]:
-        node, channel = await self._node_of(namespace, name)
+        node, uid, channel = await self._node_of(namespace, name)
 
         async def joined() -> AsyncIterator[bytes]:
             yield first
@@ -103,7 +104,7 @@ class StreamHandlers:
                 yield request
 
         method: Any = channel.stream_stream(f"{_STREAMS}{verb}")
-        call = method(joined())
+        call = method(joined(), metadata=((POD_UID_KEY, uid),))
         async for response in self._relay(node, call):
             yield response
 
@@ -119,7 +120,8 @@ class StreamHandlers:
         finally:
             call.cancel()
 
-    async def _node_of(self, namespace: str, name: str) -> tuple[str, Any]:
+    async def _node_of(self, namespace: str, name: str) -> tuple[str, str, Any]:
+        """Return the node of a pod, the UID that the pod has there, and the channel to its agent."""
         pod, _ = await self._pods.get_object(namespace, name)
         if not pod.spec.node_name:
             raise errors.FailedPrecondition(f"pod {name!r} is not bound to a node yet")
@@ -130,7 +132,7 @@ class StreamHandlers:
         address = address_of(node)
         if not address:
             raise errors.NodeUnreachable(pod.spec.node_name, "it has not reported the address of its agent")
-        return pod.spec.node_name, self._node_channel(pod.spec.node_name, address)
+        return pod.spec.node_name, uid_on_node(pod), self._node_channel(pod.spec.node_name, address)
 
 
 async def _first(requests: AsyncIterator[bytes]) -> bytes:
