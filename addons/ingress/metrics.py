@@ -27,6 +27,8 @@ class RequestMetrics(Collector):
         """`read` returns a JSON object: "namespace ingress service status" or "... seconds" -> number."""
         self._read = read
         self.labels: Callable[[], Iterable[str]] = lambda: ()
+        self._known_routes: set[str] = set()
+        self._at_removal: dict[str, float] = {}
 
     def describe(self) -> Iterable[Metric]:
         """Return the metrics without values. Registries call this, so that they need not collect on registration."""
@@ -40,6 +42,17 @@ class RequestMetrics(Collector):
             CounterMetricFamily(f"{name}_request_seconds", "Time that requests took, seconds.", labels=_LABELS),
         )
 
+    def _without_removed(self, counters: dict[str, float], routes: set[str]) -> dict[str, float]:
+        """Subtract the counts of removed routes. nginx keeps them, and the next tenant of a name would see them."""
+        owners = {key: key.rpartition(" ")[0] for key in counters}
+        removed = self._known_routes - routes
+        self._known_routes = routes | removed.intersection(owners.values())
+        # Counters go back when nginx restarts.
+        earlier = {key: value for key, value in self._at_removal.items() if value <= counters.get(key, -1)}
+        earlier |= {key: value for key, value in counters.items() if owners[key] in removed}
+        self._at_removal = earlier
+        return {key: value - earlier.get(key, 0) for key, value in counters.items() if owners[key] not in removed}
+
     @override
     def collect(self) -> Iterable[Metric]:
         requests, seconds = self._families()
@@ -47,7 +60,9 @@ class RequestMetrics(Collector):
             counters = json.loads(self._read())
         except (EngineError, ValueError):
             return [requests, seconds]
-        for route in self.labels():
+        routes = set(self.labels())
+        counters = self._without_removed(counters, routes)
+        for route in routes:
             if f"{route} seconds" not in counters:
                 counters |= {f"{route} 200": 0, f"{route} seconds": 0}
         for key, value in counters.items():

@@ -343,6 +343,11 @@ async def test_requests_are_counted(proxy: Proxy) -> None:
         await eventually(are_counted, 20)
     idle = {"namespace": "shop", "ingress": "idle", "service": "idle", "status": "200"}
     assert await asyncio.to_thread(registry.get_sample_value, "nginx_ingress_controller_requests_total", idle) == 0
+    # A removed route leaves no counts to a later one with its names.
+    for routes, expected in (([], None), (["shop web web"], 0)):
+        metrics.labels = routes.copy
+        found = await asyncio.to_thread(registry.get_sample_value, "nginx_ingress_controller_requests_total", labels)
+        assert found == expected
 
 
 async def test_pods_cannot_make_any_number_of_metrics(proxy: Proxy) -> None:
