@@ -30,9 +30,11 @@ from apiserver.authn.access import Authenticator
 from apiserver.authn.bootstrap_tokens import BootstrapTokens
 from apiserver.authn.service_account_tokens import ACCOUNTS, ServiceAccountTokens
 from apiserver.authn.token_authenticator import TokenAuthenticator
+from apiserver.authz.tenants import TenantRevisions
 from apiserver.config import ApiserverSettings, AuditSettings, TokenSettings
 from apiserver.flowcontrol import FlowController
 from apiserver.history import recorder
+from apiserver.history.cache_purger import CachePurger
 from apiserver.metrics import Metrics
 from apiserver.registry import autoscalers
 from apiserver.registry.allocation import Allocator
@@ -132,6 +134,7 @@ class Apiserver:
                 authorizer,
                 WebhookClient(webhooks),
                 clock,
+                caches=deps.caches,
                 default_tolerations_s=(settings.not_ready_toleration_s, settings.unreachable_toleration_s),
                 mount_tokens=accounts.can_issue,
             )
@@ -141,6 +144,7 @@ class Apiserver:
         self._history = deps.history
         self._history.namespace_uid = partial(_namespace_uid, self.registries[NAMESPACES])
         self._history.count_dropped = self._server_metrics.history_dropped.inc
+        self._purger = CachePurger(storage, deps.caches, clock.sleep)
         self._gate = StartGate()
         self._audit_file: RotatedFile | None = None
         self._audit_writer: BackgroundWriter | None = None
@@ -151,8 +155,8 @@ class Apiserver:
         self._server = GrpcServer(
             [
                 *_handlers(self.registries, pipeline, accounts, tokens, clock, node_channel, self._lease),
-                MetricsHistory(settings.metrics_url).handler(pipeline),
-                history.HistoryHandlers(self._history, pipeline, clock.sleep).handler(),
+                MetricsHistory(settings.metrics_url, self.registries[NAMESPACES], authorizer).handler(pipeline),
+                history.HistoryHandlers(self._history, self._purger, pipeline, clock.sleep).handler(),
                 token_issuer.handler(settings.tokens.issuer, accounts.key_set()),
                 self._custom.services,
             ],
@@ -179,6 +183,7 @@ class Apiserver:
         config = PipelineConfig(
             authenticator=authenticator,
             gate=self._gate,
+            tenants=TenantRevisions(self.registries[NAMESPACES].cache, deps.storage),
             flow_control=FlowController(self._settings.seats, flow_metrics, clock.monotonic),
             audit=self._audit(self._settings.audit, deps.new_uid, clock, metrics),
             now=clock.now,
@@ -249,6 +254,7 @@ class Apiserver:
         recording = self._deletions.run(self.registries[EVENTS].create)
         self._tasks.append(asyncio.create_task(recording, name="deletion events"))
         self._tasks.append(asyncio.create_task(self._history.run(), name="history"))
+        self._tasks.append(asyncio.create_task(self._purger.run(), name="purges"))
         self._tasks.append(asyncio.create_task(self._renew_lease(), name="lease"))
         self._tasks.append(asyncio.create_task(self._become_ready(), name="become ready"))
 

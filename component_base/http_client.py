@@ -55,6 +55,10 @@ class RequestFailed(Exception):
         self.body = body
 
 
+class ResponseTooLarge(RequestFailed):
+    """The body of the response exceeds the limit."""
+
+
 async def post(server: Server, path: str, body: bytes, content_type: str, *, bytes_max: int) -> Response:
     """Send a POST request, and return the response of at most `bytes_max` bytes, which should be JSON.
 
@@ -163,5 +167,5 @@ async def _read_body(connection: h11.Connection, reader: asyncio.StreamReader, b
         else:
             connection.receive_data(await reader.read(_PIECE))
         if len(body) > bytes_max:
-            raise RequestFailed(f"its response has more than {bytes_max} bytes")
+            raise ResponseTooLarge(f"its response has more than {bytes_max} bytes")
     return bytes(body)

@@ -9,10 +9,12 @@ import json
 from collections.abc import Callable, Iterable, Mapping
 
 from steersman.controller.manager import Manager
+from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.node_pb2 import Node
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 
 from component_base import apiserver_addresses
+from component_base.tenant_metrics import NAMESPACES_PATH
 
 NODES, CONTROL_PLANES = "/targets/nodes", "/targets/control-planes"
 
@@ -21,7 +23,12 @@ def pages(manager: Manager) -> Mapping[str, Callable[[], str]]:
     """Return functions that render the pages, by path. They use the informers of a manager that has not started."""
     nodes = manager.informer(Node).shared
     slices = manager.informer(EndpointSlice).shared
-    return {NODES: lambda: of_nodes(nodes.list()), CONTROL_PLANES: lambda: of_control_planes(slices.list())}
+    namespaces = manager.informer(Namespace).shared
+    return {
+        NODES: lambda: of_nodes(nodes.list()),
+        CONTROL_PLANES: lambda: of_control_planes(slices.list()),
+        NAMESPACES_PATH: lambda: of_namespaces(namespaces.list()),
+    }
 
 
 def of_nodes(nodes: Iterable[Node]) -> str:
@@ -45,6 +52,12 @@ def of_control_planes(slices: Iterable[EndpointSlice]) -> str:
         for address in endpoint.addresses
     }
     return json.dumps([{"targets": sorted(map(_host, addresses)), "labels": {}}])
+
+
+def of_namespaces(namespaces: Iterable[Namespace]) -> str:
+    """Return name, UID and time of creation of each namespace, by which the metrics addon tells tenants apart."""
+    listed = (each.metadata for each in namespaces)
+    return json.dumps([(each.name, each.uid, each.creation_timestamp.seconds) for each in listed])
 
 
 def _host(address: str) -> str:

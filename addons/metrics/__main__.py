@@ -6,7 +6,7 @@ import os
 import shutil
 from collections.abc import Sequence
 
-from addons.metrics import flags, scrape_config
+from addons.metrics import flags, scrape_config, tenant_labels
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -19,6 +19,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     )
     given.data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
     (given.data_dir / "scrape.json").write_text(scrape_config.render(cluster))
+    tenant_labels.start(given.data_dir / flags.RELABEL_RULES, given.bind_address, cluster)
     words = flags.command(given)
     os.execvp(words[0], words)
 

@@ -12,6 +12,7 @@ EXAMPLES = """\
     --controllers 10.0.0.1:10252
 """
 ENGINE = "victoria-metrics"
+RELABEL_RULES = "relabel.json"
 
 
 def parser() -> argparse.ArgumentParser:
@@ -48,6 +49,7 @@ def command(given: argparse.Namespace) -> list[str]:
         f"-storageDataPath={given.data_dir / 'data'}",
         f"-promscrape.config={given.data_dir / 'scrape.json'}",
         f"-promscrape.httpSDCheckInterval={given.interval:g}s",
+        f"-relabelConfig={given.data_dir / RELABEL_RULES}",
         f"-httpListenAddr={given.bind_address}",
         f"-retentionPeriod={given.retention}",
         # It stops to store before the disk is full, and continues when there is space again.

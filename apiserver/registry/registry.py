@@ -55,6 +55,7 @@ class Registry:
 
         reader = ObjectReader(kind, strategy, storage, self.prefix, deps.freshness)
         self.cache = reader.cache
+        deps.caches.add(self.cache)
         self.field_paths = reader.field_paths
         self.key, self.key_prefix, self.entry = reader.key, reader.key_prefix, reader.entry
         self.get, self.get_object, self.read = reader.get, reader.get_object, reader.read

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
+from weakref import WeakSet
 
 from google.protobuf.timestamp_pb2 import Timestamp
 from steersman.clock import Clock, to_timestamp
@@ -28,6 +29,7 @@ from apiserver.registry.spec_cache import SpecCache
 from apiserver.registry.strategy import Strategy
 from apiserver.registry.system_fields import copy_of
 from apiserver.storage.interface import CreateKey, KeyChanged, ReplaceKey, Storage, Stored
+from apiserver.watchcache.cache import WatchCache
 from apiserver.watchcache.encoding import with_resource_version
 from apiserver.watchcache.freshness import RevisionReader
 from component_base.api_object import ApiObject
@@ -51,6 +53,8 @@ class RegistryDeps:
     admission: AdmissionChain = field(default_factory=AdmissionChain)
     autoscalers: Autoscalers = field(default_factory=Autoscalers)
     deletions: DeletionEvents = field(default_factory=DeletionEvents)
+    # Of all kinds, and of each version of a custom kind.
+    caches: WeakSet[WatchCache] = field(default_factory=WeakSet)
 
 
 @dataclass

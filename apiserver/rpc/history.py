@@ -23,6 +23,7 @@ from steersman.history.v1.history_pb2 import (
 
 from apiserver import errors
 from apiserver.authn.user import User
+from apiserver.history.cache_purger import CachePurger
 from apiserver.history.log import Segment
 from apiserver.history.recorder import FAILURES, HistoryRecorder
 from apiserver.history.segments import DELETIONS, LOGS
@@ -44,10 +45,15 @@ class HistoryHandlers:
     """Every authenticated user may ask; the answers have only what the user may read."""
 
     def __init__(
-        self, recorder: HistoryRecorder, pipeline: RequestPipeline, sleep: Callable[[float], Awaitable[None]]
+        self,
+        recorder: HistoryRecorder,
+        caches: CachePurger,
+        pipeline: RequestPipeline,
+        sleep: Callable[[float], Awaitable[None]],
     ) -> None:
         self._recorder = recorder
         self._log = recorder.log
+        self._caches = caches
         self._pipeline = pipeline
         self._sleep = sleep
 
@@ -154,6 +160,7 @@ class HistoryHandlers:
 
         await self._sleep(OTHERS_S)
         removed = await self._recorder.discard(is_purged) + await self._log.purge(is_purged)
+        await self._caches.purge(request)
         log.info("purged history", user=user.name, namespace=request.namespace, changes=removed)
         return PurgeResponse(removed=removed)
 

@@ -14,10 +14,16 @@ from steersman.metrics.v1 import metrics_pb2
 from steersman.metrics.v1.metrics_pb2 import QueryRangeRequest, QueryRangeResponse
 
 from apiserver import errors
+from apiserver.admission.namespace_lifecycle import PROTECTED
 from apiserver.authn.user import User
+from apiserver.authz.attributes import Attributes
+from apiserver.authz.authorizer import Authorizer
+from apiserver.flowcontrol import CONTROL_PLANE
+from apiserver.registry.registry import Registry
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
 from component_base import http_client
+from component_base.tenant_metrics import UID_LABEL, has_earlier_samples
 
 SERVICE: str = metrics_pb2.DESCRIPTOR.services_by_name["Metrics"].full_name
 RESOURCE = "metrics.metrics.k8s.io"
@@ -30,26 +36,30 @@ TIMEOUT_S = 20.0
 _NAMESPACE = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 # VictoriaMetrics sends this header with each response. Other databases ignore the filter that keeps namespaces apart.
 _ENGINE_HEADER = "x-server-hostname"
+_IN_ALL_NAMESPACES = Attributes("get", "metrics", "metrics.k8s.io")
 _PORTS = {"http": 80, "https": 443}
 
 
 class MetricsHistory:
     """Passes queries of authorized users to the database."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, namespaces: Registry, authorizer: Authorizer) -> None:
         """Use the database at a URL; empty: there is none.
 
         Raises:
             ValueError: the URL is invalid.
         """
         self._url = url
+        self._namespaces = namespaces
+        self._authorizer = authorizer
         parts = urlsplit(url)
         if url and (parts.scheme not in _PORTS or not parts.hostname or parts.username is not None):
             raise ValueError(f"{url!r} is not a URL such as http://127.0.0.1:8428")
         tls = ssl.create_default_context() if parts.scheme == "https" else None
         host = parts.hostname or ""
         self._server = http_client.Server(host, parts.port or _PORTS.get(parts.scheme, 0), host, tls)
-        self._path = f"{parts.path.rstrip('/')}/api/v1/query_range"
+        self._root = parts.path.rstrip("/")
+        self._path = f"{self._root}/api/v1/query_range"
 
     def handler(self, pipeline: RequestPipeline) -> grpc.GenericRpcHandler:
         """Return the handler of the service."""
@@ -69,9 +79,10 @@ class MetricsHistory:
         if not self._url:
             raise errors.FailedPrecondition("the apiserver has no database of metrics; --metrics-url names one")
         steps = _steps(request)
-        body = urlencode(_parameters(request)).encode()
         try:
             async with asyncio.timeout(TIMEOUT_S):
+                uid = await self._required_uid(user, request.namespace)
+                body = urlencode(_parameters(request, uid)).encode()
                 response = await http_client.post(
                     self._server, self._path, body, "application/x-www-form-urlencoded", bytes_max=RESPONSE_BYTES_MAX
                 )
@@ -92,6 +103,22 @@ class MetricsHistory:
             return await asyncio.to_thread(_decode, response.body, request, steps)
         except (KeyError, TypeError, ValueError, AttributeError) as error:
             raise errors.MetricsUnavailable(f"the response of {self._url} is not that of a PromQL database") from error
+
+    async def _required_uid(self, user: User, name: str) -> str:
+        """Return the UID of the namespace that series must be labelled with; empty: its name is enough."""
+        # The controllers ask for autoscalers, whose status shows the answer to the tenant.
+        sees_all = user.name not in CONTROL_PLANE and self._authorizer.decide(user, _IN_ALL_NAMESPACES) is not None
+        if not name or name in PROTECTED or sees_all:
+            return ""
+        metadata = (await self._namespaces.get_object("", name))[0].metadata
+        try:
+            is_reused = await has_earlier_samples(self._server, self._root, name, metadata.creation_timestamp.seconds)
+        except http_client.RequestFailed as error:
+            raise errors.FailedPrecondition(
+                f"the database at {self._url} cannot keep namespaces apart, because /api/v1/export fails: {error}; "
+                "query all of them, or use VictoriaMetrics"
+            ) from error
+        return str(metadata.uid) if is_reused else ""
 
 
 def _steps(request: QueryRangeRequest) -> int:
@@ -114,7 +141,7 @@ def _steps(request: QueryRangeRequest) -> int:
     return int(steps)
 
 
-def _parameters(request: QueryRangeRequest) -> dict[str, str]:
+def _parameters(request: QueryRangeRequest, uid: str) -> dict[str, str]:
     found = {
         "query": request.query,
         "start": f"{request.start_time.ToMilliseconds() / 1000:.3f}",
@@ -124,7 +151,8 @@ def _parameters(request: QueryRangeRequest) -> dict[str, str]:
         "nocache": "1",
     }
     if request.namespace:
-        found["extra_filters[]"] = f'{{namespace="{request.namespace}"}}'
+        of_tenant = f',{UID_LABEL}="{uid}"' if uid else ""
+        found["extra_filters[]"] = f'{{namespace="{request.namespace}"{of_tenant}}}'
     return found
 
 

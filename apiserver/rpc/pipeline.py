@@ -25,6 +25,7 @@ from apiserver.audit.policy import COMPLETE, STARTED, AuditLevel
 from apiserver.authn.access import Authenticator
 from apiserver.authn.user import User
 from apiserver.authz.authorizer import Authorizer
+from apiserver.authz.tenants import TenantRevisions
 from apiserver.flowcontrol import FlowController
 from apiserver.metrics import Metrics
 from apiserver.rpc.attributes import ApiMethod
@@ -53,6 +54,7 @@ class PipelineConfig:
     Attributes:
         authenticator: authenticates and authorizes callers.
         gate: opens when the apiserver knows the accounts and roles of the cluster.
+        tenants: limits how far back the roles in a namespace reach.
         flow_control: limits concurrent requests; None: no limit.
         audit: the audit log; None: there is none.
         now: returns the current time.
@@ -62,6 +64,7 @@ class PipelineConfig:
 
     authenticator: Authenticator
     gate: StartGate
+    tenants: TenantRevisions
     flow_control: FlowController | None = None
     audit: AuditLog | None = None
     now: Callable[[], datetime] = datetime.now
@@ -160,6 +163,7 @@ class RequestPipeline:
         self._calls: Callable[[str, str, str], Counter] = cache(metrics.calls.labels)
         self._seconds: Callable[[str, str], Histogram] = cache(metrics.seconds.labels)
         self._streams: Callable[[str, str], Gauge] = cache(metrics.streams.labels)
+        self.tenants = config.tenants
         self.open_streams = OpenStreams(config.authenticator, config.sleep)
         # Bound once: `log` looks its configuration up for each line, also for those that it does not write.
         self._log = log.bind()

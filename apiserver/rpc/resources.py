@@ -24,6 +24,7 @@ from steersman.rules.nodes import used_objects
 
 from apiserver import errors
 from apiserver.authn.user import User
+from apiserver.authz.attributes import Attributes
 from apiserver.flowcontrol import is_control_plane
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import WriteResult
@@ -115,11 +116,18 @@ class ResourceHandlers:
         selector = self._selector(request.namespace, "", request.label_selector, request.field_selector)
         if request.limit < 0:
             raise errors.BadRequest("limit", f"{request.limit} is negative")
-        if not request.continue_token and not request.is_exact:
-            cached = await self._registry.read_all(selector, since=_revision(request.resource_version))
+        oldest = 0
+        if request.continue_token or request.is_exact:
+            oldest = await self._oldest_revision(user, "list", selector)
+        else:
+            since = _revision(request.resource_version)
+            if since is not None:
+                # A cache that lags may still have the objects of an earlier tenant.
+                since = max(since, self._pipeline.tenants.cached(selector.namespace))
+            cached = await self._registry.read_all(selector, since=since)
             if cached is not None:
                 return await self._page_of(*cached, request)
-        items, metadata = await self._select(selector, request)
+        items, metadata = await self._select(selector, request, oldest)
         parts = [_field(_METADATA_TAG, metadata.SerializeToString())]
         parts += [_field(_ITEM_TAG, encoding.with_resource_version(item.value, item.revision)) for item in items]
         return b"".join(parts)
@@ -146,12 +154,19 @@ class ResourceHandlers:
                 metadata.remaining_item_count = len(found) - len(items)
         return b"".join((_field(_METADATA_TAG, metadata.SerializeToString()), *items))
 
-    async def _select(self, selector: WatchSelector, request: ListRequest) -> tuple[list[Stored], ListMeta]:
-        """Return a page of the matching objects, from as many pages of the store as it takes."""
+    async def _select(
+        self, selector: WatchSelector, request: ListRequest, oldest: int = 0
+    ) -> tuple[list[Stored], ListMeta]:
+        """Return a page of the matching objects, from as many pages of the store as it takes, not before `oldest`."""
         start = Continuation("", await self._exact_revision(request) if request.is_exact else 0)
         if request.continue_token:
             list_prefix = self._registry.key_prefix(selector.namespace)
             start = decode(request.continue_token, self._registry.prefix, list_prefix)
+        if 0 < start.revision < oldest:
+            if not request.continue_token:
+                raise errors.RevisionCompacted(start.revision, oldest)
+            # Continue at the current revision, as after a compaction.
+            start = Continuation(start.after, 0)
         chosen: list[Stored] = []
         after, revision, remaining, size = start.after, start.revision, 0, 0
         matches_all = selector == WatchSelector(namespace=selector.namespace)
@@ -197,6 +212,29 @@ class ResourceHandlers:
             raise errors.RevisionCompacted(revision, cache.revision)
         return revision
 
+    async def _oldest_revision(self, user: User, verb: str, selector: WatchSelector) -> int:
+        """Return the oldest revision that a user may read. Only permissions in all namespaces reach earlier tenants."""
+        resource = self._registry.resource
+        namespace = selector.only_name if resource == "namespaces" else selector.namespace
+        if not namespace:
+            return 0
+        plural, _, group = resource.partition(".")
+        if self._pipeline.authorizer.decide(user, Attributes(verb, plural, group)) is not None:
+            return 0
+        return await self._pipeline.tenants.read(namespace)
+
+    async def _exclude_earlier_tenants(self, user: User, selector: WatchSelector, since: int | None) -> None:
+        """Raise if a watch would begin before its namespace, by its own request or because the cache lags."""
+        if since is not None:
+            if since < (oldest := await self._oldest_revision(user, "watch", selector)):
+                raise errors.RevisionCompacted(since, oldest)
+            return
+        cache = self._registry.cache
+        oldest = self._pipeline.tenants.cached(selector.namespace)
+        is_stale = cache.revision < oldest and any(cache.keys(self._registry.key_prefix(selector.namespace)))
+        if is_stale and not await cache.wait_for_revision(oldest):
+            raise errors.StorageUnavailable(f"the cache of {self._registry.resource} lags behind the store; retry")
+
     async def watch(self, user: User, request: WatchRequest, context: HandlerContext) -> AsyncIterator[Batch]:
         """Watch."""
 
@@ -212,6 +250,7 @@ class ResourceHandlers:
             stream = self._watch_used_by(node, request, options)
         else:
             selector = self._selector(request.namespace, request.name, request.label_selector, request.field_selector)
+            await self._exclude_earlier_tenants(user, selector, since)
             stream = watch_messages(self._registry.cache, selector, since=since, options=options)
         try:
             async for waiting in stream:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from steersman.clock import Clock
 
@@ -19,6 +19,7 @@ from apiserver.admission.limits.node_capacity import NodeCapacity
 from apiserver.admission.limits.resource_quota import QuotaAdmission
 from apiserver.admission.mutations import Mutations
 from apiserver.admission.namespace_lifecycle import NamespaceLifecycle
+from apiserver.admission.namespace_tenants import NamespaceTenants
 from apiserver.admission.node_restriction import NodeRestriction
 from apiserver.admission.plugin import AdmissionPlugin
 from apiserver.admission.pods.default_toleration_seconds import DefaultTolerationSeconds
@@ -34,6 +35,7 @@ from apiserver.admission.webhooks.dispatcher import MutatingWebhooks, Validating
 from apiserver.authz.authorizer import Authorizer
 from apiserver.registry.registry import Registry
 from apiserver.storage.interface import Storage
+from apiserver.watchcache.cache import WatchCache
 
 
 def admission_plugins(
@@ -43,6 +45,7 @@ def admission_plugins(
     webhook_client: WebhookClient,
     clock: Clock,
     *,
+    caches: Iterable[WatchCache],
     default_tolerations_s: tuple[int, int],
     mount_tokens: bool,
 ) -> list[AdmissionPlugin]:
@@ -54,6 +57,7 @@ def admission_plugins(
         authorizer: authorizes more than the write itself, such as the grants in a role.
         webhook_client: asks webhooks.
         clock: the clock.
+        caches: the caches of all kinds, including custom ones.
         default_tolerations_s: how long pods stay on a node that is not ready, and on one that is unreachable.
         mount_tokens: whether pods get a volume with a service account token.
     """
@@ -81,6 +85,7 @@ def admission_plugins(
         CertificateRequests(authorizer),
         PodCertificates(authorizer, clock),
         ExternalIPs(authorizer),
+        NamespaceTenants(authorizer, namespaces, caches, storage),
         ApiserverLeases(authorizer),
         ClaimResize(registries["steersman.storage.v1.StorageClasses"]),
         PodSecurity(namespaces),

@@ -29,6 +29,7 @@ class Backfill:
 
     Attributes:
         until: the revision at which the cache was first filled.
+        is_allowed: false after a purge, whose versions must not come back.
     """
 
     def __init__(
@@ -40,6 +41,7 @@ class Backfill:
         freshness: RevisionReader,
     ) -> None:
         self.until = 0
+        self.is_allowed = True
         self._history = history
         self._storage = storage
         self._prefix = prefix
@@ -49,7 +51,7 @@ class Backfill:
 
     async def reach(self, revision: int) -> None:
         """Wait until the history goes back to a revision, or as far as it can."""
-        if revision < self._history.oldest == self.until:
+        if self.is_allowed and revision < self._history.oldest == self.until:
             self._is_wanted.set()
             await self._is_done.wait()
 
@@ -62,7 +64,7 @@ class Backfill:
                 if await self._freshness.is_exact():
                     since, changes = await self._read_changes()
                     # Otherwise the history has lost its beginning meanwhile, and there would be a gap.
-                    if self._history.oldest == self.until:
+                    if self.is_allowed and self._history.oldest == self.until:
                         self._history.prepend(since, changes)
         except (errors.ApiserverError, Compacted, DecodeError, UnicodeDecodeError, TimeoutError) as error:
             log.info("cannot read earlier changes, watchers list again", prefix=self._prefix, error=repr(error))

@@ -41,6 +41,7 @@ class WatchCache:
     """Follows one prefix of the store, and serves any number of watchers from memory.
 
     Attributes:
+        prefix: prefix of the kind's keys.
         backfill: adds the changes from before the cache was filled.
         watchers: the open watches.
         is_wanted: set once a reader has waited for the cache, or would have used it.
@@ -68,7 +69,7 @@ class WatchCache:
             sleep: sleeps for a number of seconds.
         """
         self._storage = storage
-        self._prefix = prefix
+        self.prefix = prefix
         self._entry_of = entry_of
         self._sleep = sleep
         self._progress = CacheProgress(freshness)
@@ -79,6 +80,8 @@ class WatchCache:
         self._observers: list[Observer] = []
         self._ready, self.is_wanted = asyncio.Event(), asyncio.Event()
         self._undecodable: set[str] = set()
+        # Purges of revisions that the cache has not reached.
+        self._purges: dict[WatchSelector, int] = {}
         self.bytes_written = 0
 
     # --- reads ------------------------------------------------------------------------------------------------------
@@ -168,25 +171,27 @@ class WatchCache:
                         await self._fill()
                     await self._follow(backoff)
                 except Compacted:
-                    log.warning("watch cache fell behind the store's history, listing again", prefix=self._prefix)
+                    log.warning("watch cache fell behind the store's history, listing again", prefix=self.prefix)
                     try:
                         await self._fill()
                     except (errors.ApiserverError, Compacted) as error:
-                        log.warning("cannot list objects from the store", prefix=self._prefix, error=str(error))
+                        log.warning("cannot list objects from the store", prefix=self.prefix, error=str(error))
                 except errors.ApiserverError as error:
-                    log.warning("watch of the store ended, retrying", prefix=self._prefix, error=str(error))
+                    log.warning("watch of the store ended, retrying", prefix=self.prefix, error=str(error))
                 await self._sleep(backoff.next_s())
 
     async def _follow(self, backoff: Backoff) -> None:
         """Apply the changes of one watch; raises what ends it."""
         self._progress.restart_watch()
         async for batch in self._storage.watch(
-            self._prefix, revision=self.revision, progress_request=self._progress.request
+            self.prefix, revision=self.revision, progress_request=self._progress.request
         ):
             backoff.reset()
             for event in batch.events:
                 self._apply(event)
             self._progress.advance(batch.revision)
+            if self._purges:
+                self._apply_purges()
             if self._progress.is_store_rewound:
                 raise Compacted(0)
 
@@ -196,7 +201,7 @@ class WatchCache:
         undecodable: set[str] = set()
         after, revision = "", 0
         while True:
-            page = await self._storage.list(self._prefix, after=after, limit=PAGE, revision=revision)
+            page = await self._storage.list(self.prefix, after=after, limit=PAGE, revision=revision)
             revision = page.revision
             for item in page.items:
                 entry = self._decode(item)
@@ -288,6 +293,18 @@ class WatchCache:
             yield watcher
         finally:
             self.watchers.remove(watcher)
+
+    def purge(self, selector: WatchSelector, revision: int) -> None:
+        """Forget the changes of some objects up to a revision, including changes that have yet to arrive."""
+        self.backfill.is_allowed = False
+        if self.is_ready:
+            self._purges[selector] = max(revision, self._purges.get(selector, 0))
+            self._apply_purges()
+
+    def _apply_purges(self) -> None:
+        for selector, revision in self._purges.items():
+            self._history.purge(selector, revision)
+        self._purges = {selector: revision for selector, revision in self._purges.items() if revision > self.revision}
 
     def end_watches(self, reason: errors.ApiserverError) -> None:
         """End all watches with an error."""

@@ -54,6 +54,16 @@ class EventHistory:
         for event in events:
             self.append(event)
 
+    def purge(self, selector: WatchSelector, revision: int) -> None:
+        """Drop the changes of some objects up to a revision. Older changes go too, or a watch would have a gap."""
+        for event in reversed(self._events):
+            entry = event.new or event.old
+            if event.revision <= revision and entry is not None and selector.matches(entry):
+                self.oldest = max(self.oldest, event.revision)
+                break
+        while self._events and self._events[0].revision <= self.oldest:
+            self._bytes -= self._events.popleft().size
+
     def restart(self, revision: int) -> None:
         """Drop all changes; the history begins at a revision."""
         self._events.clear()

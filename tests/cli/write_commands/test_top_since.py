@@ -22,6 +22,7 @@ from steersman.metrics.v1.metrics_pb2 import QueryRangeRequest, QueryRangeRespon
 from steersman.server.pki import Authority
 from steersman.server.tls import TLSFiles
 
+from addons.metrics.tenant_labels import ListedNamespace, TenantLabels
 from apiserver.bootstrap import Apiserver
 from apiserver.config import ApiserverSettings, ServiceRange
 from apiserver.storage.memory import MemoryStorage
@@ -43,7 +44,10 @@ class Database:
         self.url = f"http://127.0.0.1:{free_port()}"
         address = self.url.removeprefix("http://")
         command = ["victoria-metrics", f"-httpListenAddr={address}", f"-storageDataPath={folder}", "-loggerLevel=ERROR"]
-        self._process = subprocess.Popen(command)
+        rules = folder.with_name("relabel.json")
+        rules.write_text("[]")
+        self._process = subprocess.Popen([*command, f"-relabelConfig={rules}", "-search.latencyOffset=1s"])
+        self.labels = TenantLabels(rules, address, self._process.pid)
 
     def is_ready(self) -> bool:
         try:
@@ -61,6 +65,13 @@ class Database:
             lines.append(f"container_cpu_usage_seconds_total{labels} {second * cores} {at}")
             lines.append(f"container_memory_working_set_bytes{labels} {memory} {at}")
         self._request("/api/v1/import/prometheus", "\n".join(lines).encode())
+        self._request("/internal/force_flush")
+
+    def add_sample(self, namespace: str, name: str) -> None:
+        """Record a pod's memory in the next second, which is after the creation of all namespaces."""
+        labels = f'{{namespace="{namespace}",pod="{name}"}}'
+        line = f"container_memory_working_set_bytes{labels} 1 {int(time.time() + 1) * 1000}"
+        self._request("/api/v1/import/prometheus", line.encode())
         self._request("/internal/force_flush")
 
     def _request(self, path: str, body: bytes | None = None) -> bytes:
@@ -118,6 +129,11 @@ async def query(api: Api, text: str, namespace: str = "") -> QueryRangeResponse:
     return found
 
 
+async def pods_in(api: Api, expression: str) -> set[str]:
+    """Return the pods that an expression finds in the namespace mine."""
+    return {each.labels["pod"] for each in (await query(api, f"count by (pod) ({expression})", "mine")).series}
+
+
 async def test_the_usage_of_the_last_hour_is_drawn(database: Database, steer: Steer) -> None:
     database.add_pod("default", "web", 0.25, 30 * MIB)
     database.add_pod("default", "removed", 0.5, 90 * MIB, minutes=20)
@@ -159,19 +175,38 @@ async def test_an_autoscaler_reads_the_database(database: Database, served: Serv
 
 
 async def test_a_user_sees_the_metrics_of_permitted_namespaces_only(database: Database, served: Served) -> None:
-    database.add_pod("mine", "web", 1, MIB)
     database.add_pod("other", "secret", 1, MIB)
     admin, ann = served.as_user("admin", "system:masters"), served.as_user("ann")
     mine = Namespace()
     mine.metadata.name = "mine"
     await admin.namespaces.create(mine)
     await admin.rolebindings.create(binding("ann", "view", "ann", kind="ClusterRole", namespace="mine"))
-    found = await query(ann, 'count by (pod) ({__name__=~"container.*"} or {namespace="other"})', "mine")
-    assert [dict(series.labels) for series in found.series] == [{"pod": "web"}]
+    database.add_sample("mine", "web")
+    assert await eventually(lambda: pods_in(ann, '{__name__=~"container.*"} or {namespace="other"}')) == {"web"}
     for namespace in ("", "other"):
         with pytest.raises(errors.Forbidden):
             await query(ann, "up", namespace)
     assert len((await query(admin, "count by (pod) (container_memory_working_set_bytes)")).series) == 2
+
+
+async def test_no_expression_reaches_the_earlier_tenant_of_a_name(database: Database, served: Served) -> None:
+    database.add_pod("mine", "earlier", 1, MIB)
+    admin = served.as_user("admin", "system:masters")
+    ann = served.as_user("ann")
+    made = (await admin.namespaces.create(Namespace(metadata={"name": "mine"}))).metadata
+    await admin.rolebindings.create(binding("ann", "view", "ann", kind="ClusterRole", namespace="mine"))
+    memory = "container_memory_working_set_bytes"
+    for expression in (memory, f"{memory} offset 30m", f"max_over_time({memory}[1d])"):
+        assert await pods_in(admin, expression) == {"earlier"}
+        assert not await pods_in(ann, expression)
+        assert not await pods_in(served.as_user("system:kube-controller-manager"), expression)
+    await database.labels.update([ListedNamespace(made.name, made.uid, made.creation_timestamp.seconds)])
+
+    async def collected() -> set[str]:
+        await asyncio.to_thread(database.add_sample, "mine", "own")
+        return await pods_in(ann, f"max_over_time({memory}[1d])")
+
+    assert await eventually(collected, 30) == {"own"}
 
 
 async def test_errors_name_the_expression_or_the_database(database: Database, served: Served, steer: Steer) -> None:
