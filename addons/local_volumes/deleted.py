@@ -6,6 +6,7 @@ import json
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+import csi
 from steersman._base import atomic_file, file_tree
 from steersman._base.log import get_logger
 
@@ -15,6 +16,8 @@ log = get_logger(__name__)
 
 VOLUMES_MAX = 1000
 _TOMBSTONE = "tombstone"
+# A file of its own, because earlier releases reject a tombstone with another field.
+_NAMESPACE_UID = "namespace-uid"
 
 
 @dataclass(frozen=True)
@@ -74,10 +77,34 @@ class DeletedVolumes:
         """Return the record that a volume had; None if its data is not kept."""
         return Record.read(self._folder / key) if key in self._known else None
 
-    def keep(self, identifier: str, namespace: str, name: str, uid: str, *, now_s: float, keep_s: float) -> None:
+    def _namespace_uid(self, key: str) -> str:
+        """Return the UID of the namespace that kept data belongs to; empty: it was not recorded."""
+        try:
+            return (self._folder / key / _NAMESPACE_UID).read_text()
+        except FileNotFoundError:
+            return ""
+
+    def belongs_to(self, key: str, tenant: csi.Tenant) -> bool:
+        """Return whether kept data is a tenant's. Without a recorded UID, the creation of its volume decides."""
+        if uid := self._namespace_uid(key):
+            return uid in tenant.namespace_uids
+        return Record.read(self._folder / key).created_s >= tenant.since_seconds
+
+    def keep(
+        self,
+        identifier: str,
+        namespace: str,
+        name: str,
+        uid: str,
+        *,
+        now_s: float,
+        keep_s: float,
+        namespace_uid: str = "",
+    ) -> None:
         """Delete a volume, and keep its data. It replaces earlier data of the same key."""
         image = self._volumes.image(identifier)
         tombstone = Tombstone(namespace, name, uid, now_s, now_s + keep_s, allocated_bytes(image))
+        atomic_file.write(image.with_name(_NAMESPACE_UID), namespace_uid)
         atomic_file.write(image.with_name(_TOMBSTONE), json.dumps(asdict(tombstone)))
         if tombstone.key in self._known:
             self.purge(self._known[tombstone.key], "replaced")

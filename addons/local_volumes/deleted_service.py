@@ -38,6 +38,7 @@ class DeletedVolumesService:
                     origin.uid,
                     now_s=time.time(),
                     keep_s=request.keep_seconds,
+                    namespace_uid=request.namespace_uid,
                 )
             else:
                 self._pool.volumes.delete(identifier)
@@ -57,7 +58,7 @@ class DeletedVolumesService:
 
     def _recover(self, key: str, request: csi.RecoverRequest) -> Record:
         kept = self._pool.deleted.record(key)
-        if kept is None:
+        if kept is None or (request.HasField("tenant") and not self._pool.deleted.belongs_to(key, request.tenant)):
             raise NotFound("this node does not have the data")
         if request.is_block != (kept.kind == BLOCK):
             mode = "Block" if kept.kind == BLOCK else "Filesystem"

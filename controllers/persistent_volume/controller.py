@@ -26,7 +26,7 @@ from steersman.rules.volumes.persistent_volumes import (
 from steersman.storage.v1.storage_class_pb2 import StorageClass
 
 from controllers.objects import last_known
-from controllers.persistent_volume import claim_plan, volume_plan
+from controllers.persistent_volume import claim_plan, tenants, volume_plan
 from controllers.persistent_volume.claim_plan import Bind, Lose, Provision, Wait
 
 log = structlog.get_logger(__name__)
@@ -142,13 +142,15 @@ class PersistentVolumeController:
             Conflict: another writer changed one of them. The volume controller releases a volume of no claim.
         """
         reference = volume.spec.claim_ref
-        if reference.uid != claim.metadata.uid:
+        is_reserved = reference.uid == claim.metadata.uid
+        if not is_reserved:
             if not volume.spec.HasField("claim_ref"):
                 volume.metadata.annotations[BOUND_BY_CONTROLLER] = "yes"
             reference.api_version, reference.kind = "v1", "PersistentVolumeClaim"
             reference.namespace, reference.name = claim.metadata.namespace, claim.metadata.name
             reference.uid = claim.metadata.uid
             reference.resource_version = claim.metadata.resource_version
+        if await self._record_tenant(volume) or not is_reserved:
             volume = await self._api.persistentvolumes.update(volume, field_manager=MANAGER)
         if volume.status.phase != volume_plan.BOUND:
             await self._write_phase(volume, volume_plan.VolumePlan(volume_plan.BOUND))
@@ -169,6 +171,22 @@ class PersistentVolumeController:
         del status.access_modes[:]
         status.access_modes.extend(volume.spec.access_modes)
         await write_status(self._api.persistentvolumeclaims, claim, status, field_manager=MANAGER)
+
+    async def _record_tenant(self, volume: PersistentVolume) -> bool:
+        """Add the UID of its claim's namespace to a volume that lacks it; return whether the volume has changed."""
+        if tenants.namespace_uid(volume):
+            return False
+        reference = volume.spec.claim_ref
+        try:
+            # In this order: a claim that still exists proves that the name has not passed to another tenant.
+            namespace = await self._api.namespaces.get(reference.namespace)
+            claim = await self._api.persistentvolumeclaims.get(reference.name, namespace=reference.namespace)
+        except errors.NotFound:
+            return False
+        if claim.metadata.uid != reference.uid:
+            return False
+        tenants.record(volume, namespace)
+        return True
 
     async def _request(self, claim: PersistentVolumeClaim, provisioner: str) -> None:
         """Request a volume from a provisioner, by an annotation."""

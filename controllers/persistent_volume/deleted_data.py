@@ -21,7 +21,7 @@ from steersman.storage.v1.storage_class_pb2 import StorageClass
 
 from controllers.csi.client import CSIClient
 from controllers.csi.driver_node import DriverNode
-from controllers.persistent_volume import provision_plan
+from controllers.persistent_volume import provision_plan, tenants
 
 MANAGER = "deleted-volume-data-controller"
 RECHECK_S = 60.0
@@ -74,18 +74,21 @@ class RecoveryController:
         if claim is None or not _undone_by(claim) or self._volumes.shared.by_index(_BY_CLAIM_UID, claim.metadata.uid):
             return None
         uid = claim.metadata.annotations[UNDO_OF]
+        # Not from a cache, which may still have the earlier namespace of this name.
+        tenant = tenants.tenant_of(await self._api.namespaces.get(key.namespace))
         for volume in self._volumes.by_index(_BY_CLAIM_UID, uid):
-            if volume.spec.claim_ref.namespace == key.namespace:
+            if volume.spec.claim_ref.namespace == key.namespace and tenants.owns(tenant, volume):
                 await self._take_over(claim, volume)
                 return Result(requeue_after_s=RECHECK_S)
         storage_class = self._classes.get(Key("", claim.spec.storage_class_name))
         if storage_class is None:
             name = claim.spec.storage_class_name
             self._warn(claim, f"storage class {name!r} not found: create it, and the claim gets the deleted data")
-        elif storage_class.provisioner != DRIVER or not await self._recover(claim, storage_class):
+        elif storage_class.provisioner != DRIVER or not await self._recover(claim, storage_class, tenant):
             self._warn(
                 claim,
-                f"the data of the deleted claim {uid} is gone: it expired, its space was needed, or it was not kept. "
+                f"the data of the deleted claim {uid} is gone: it expired, its space was needed, it was not kept, "
+                "or it belongs to an earlier namespace of this name. "
                 "Restore it from a backup, or start with an empty volume: "
                 f"steer annotate pvc {key.name} -n {key.namespace} {UNDO_OF}-",
             )
@@ -104,10 +107,10 @@ class RecoveryController:
         reference.name, reference.uid, reference.resource_version = claim.metadata.name, claim.metadata.uid, ""
         await self._api.persistentvolumes.update(volume, field_manager=MANAGER)
 
-    async def _recover(self, claim: PersistentVolumeClaim, storage_class: StorageClass) -> bool:
+    async def _recover(self, claim: PersistentVolumeClaim, storage_class: StorageClass, tenant: csi.Tenant) -> bool:
         """Ask all nodes for the data, and create its volume. Return False if none has it."""
         nodes = self._drivers.nodes(DRIVER)
-        answers = await asyncio.gather(*(self._ask(node, claim) for node in nodes))
+        answers = await asyncio.gather(*(self._ask(node, claim, tenant) for node in nodes))
         for node, answer in zip(nodes, answers, strict=True):
             if isinstance(answer, csi.RecoverResponse):
                 made = csi.Volume(volume_id=answer.volume_id, capacity_bytes=answer.capacity_bytes)
@@ -130,7 +133,9 @@ class RecoveryController:
             raise errors.FailedPrecondition(message)
         return False
 
-    async def _ask(self, node: DriverNode, claim: PersistentVolumeClaim) -> csi.RecoverResponse | str | None:
+    async def _ask(
+        self, node: DriverNode, claim: PersistentVolumeClaim, tenant: csi.Tenant
+    ) -> csi.RecoverResponse | str | None:
         """Return the recovered volume, or why the node cannot tell; None: it does not have the data."""
         if not node.is_ready:
             return f"node {node.name}, which may have it, is not ready"
@@ -139,6 +144,7 @@ class RecoveryController:
             name=provision_plan.volume_name(claim),
             required_bytes=claim_of(claim).size,
             is_block=claim.spec.volume_mode == "Block",
+            tenant=tenant,
         )
         try:
             return await self._drivers.call(node, "DeletedVolumes/Recover", request, csi.RecoverResponse)

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 import csi
 from steersman.rules.volumes.local_volumes import KEEP_HOURS
 
+from controllers.persistent_volume import tenants
+
 if TYPE_CHECKING:
     from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
     from steersman.storage.v1 import StorageClass
@@ -35,6 +37,7 @@ def keep_request(volume: PersistentVolume, storage_class: StorageClass | None) -
     request = csi.KeepRequest(
         volume_id=volume.spec.persistent_volume_source.csi.volume_handle,
         origin=csi.Origin(namespace=claim.namespace, name=claim.name, uid=claim.uid or volume.metadata.uid),
+        namespace_uid=tenants.namespace_uid(volume),
         keep_seconds=(hours if is_valid else DEFAULT_HOURS) * 3600,
     )
     return request, "" if is_valid else f"{KEEP_HOURS} is {text!r}, not a number of hours; keeping the data for a day"

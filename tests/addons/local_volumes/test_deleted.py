@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Iterator
+from pathlib import Path
 
 import csi
 import grpc
@@ -124,3 +126,17 @@ def test_disk_pressure_gets_the_space_of_the_oldest_data(driver: Driver) -> None
     assert driver.call("DeletedVolumes", "FreeDisk", path=str(driver.folder)).volumes == 1
     assert (driver.root / "pool.img").stat().st_blocks * 512 < before - 60 * MIB
     assert is_kept(driver, "young")
+
+
+def test_data_that_a_release_kept_is_for_the_namespace_that_existed_then(driver: Driver) -> None:
+    [sample] = (Path(__file__).parents[2] / "support/samples/fcdb04bd/deleted-volumes/deleted").iterdir()
+    shutil.copytree(sample, driver.image("any").parents[2] / "deleted" / sample.name)
+    driver.kill()
+    driver.start()
+    fields = {"origin": csi.Origin(namespace="shop", uid="uid-data"), "name": "recovered"}
+    with pytest.raises(grpc.RpcError, match="does not have the data"):
+        driver.call("DeletedVolumes", "Recover", tenant=csi.Tenant(namespace_uids=["next"], since_seconds=2), **fields)
+    made = driver.call(
+        "DeletedVolumes", "Recover", tenant=csi.Tenant(namespace_uids=["own"], since_seconds=1), **fields
+    )
+    assert driver.image(made.volume_id).read_bytes().startswith((sample / "image").read_bytes())

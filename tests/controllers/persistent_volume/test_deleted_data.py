@@ -8,7 +8,9 @@ from steersman.core.v1 import Namespace, PersistentVolume
 from steersman.rules.volumes.local_volumes import KEEP_HOURS, PURGE
 from steersman.rules.volumes.persistent_volumes import PROVISIONER, SELECTED_NODE, UNDO_OF
 
+from controllers.persistent_volume import tenants
 from tests.controllers.persistent_volume.objects import claim, volume
+from tests.support.apiserver.past import restore_namespace
 from tests.support.controllers.local_nodes import bound_volume, new_volume, staged
 from tests.support.controllers.volumes import is_claim, told
 from tests.support.eventually import eventually
@@ -106,3 +108,62 @@ async def test_a_class_switches_keeping_off(local_api: Api) -> None:
     await delete(api, first)
     await undo(api, first)
     await eventually(lambda: is_refused(api, "data"))
+
+
+async def volume_in_shop(api: Api, name: str) -> PersistentVolume:
+    async def bound() -> str:
+        found = await api.persistentvolumeclaims.get(name, namespace="shop")
+        return found.spec.volume_name if found.status.phase == "Bound" else ""
+
+    return await api.persistentvolumes.get(await eventually(bound, 30))
+
+
+async def delete_shop(api: Api) -> Namespace:
+    deleted = await api.namespaces.delete("shop")
+
+    async def is_gone() -> bool:
+        return all(each.metadata.name != "shop" for each in await api.namespaces.list())
+
+    await eventually(is_gone, 30)
+    return deleted
+
+
+@pytest.mark.parametrize("policy", ["Delete", "Retain"])
+async def test_a_restored_namespace_gets_the_data_and_the_next_tenant_does_not(
+    local_api: Api, drivers: tuple[Driver, Driver], policy: str
+) -> None:
+    api = local_api
+    await api.namespaces.create(Namespace(metadata={"name": "shop"}))
+    wanted = claim("data", storage_class="local", size="20Mi")
+    wanted.metadata.namespace = "shop"
+    wanted.metadata.annotations[SELECTED_NODE] = "n2"
+    await api.persistentvolumeclaims.create(wanted)
+    last = await volume_in_shop(api, "data")
+    await api.persistentvolumes.modify(
+        last.metadata.name, lambda found: setattr(found.spec, "persistent_volume_reclaim_policy", policy)
+    )
+    with staged(drivers[1], last) as folder:
+        (folder / "file").write_text("precious")
+    deleted = await delete_shop(api)
+    await api.namespaces.create(Namespace(metadata={"name": "shop"}))
+    # Restored, so that only UIDs tell the tenants apart, and no time.
+    await restore_namespace(api, await delete_shop(api))
+    await undo(api, last, "next", "shop")
+    await eventually(lambda: is_refused(api, "next"))
+    await delete_shop(api)
+    await restore_namespace(api, deleted)
+    for _ in range(2):
+        await restore_namespace(api, await delete_shop(api))
+        await undo(api, last, "data", "shop")
+        last = await volume_in_shop(api, "data")
+    with staged(drivers[1], last) as folder:
+        assert (folder / "file").read_text() == "precious"
+
+
+@pytest.mark.parametrize(("created_s", "is_owner"), [(10, True), (30, False)])
+def test_a_volume_that_an_earlier_release_retained_is_for_the_namespace_of_that_time(
+    created_s: int, is_owner: bool
+) -> None:
+    released = PersistentVolume(status={"phase": "Released", "last_phase_transition_time": {"seconds": 20}})
+    namespace = Namespace(metadata={"uid": "shop", "creation_timestamp": {"seconds": created_s}})
+    assert tenants.owns(tenants.tenant_of(namespace), released) == is_owner
