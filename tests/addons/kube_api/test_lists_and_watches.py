@@ -7,6 +7,10 @@ from steersman.core.v1 import ConfigMap, ConfigMapList
 
 from addons.kube_api.encoding import representation, wire
 from addons.kube_api.encoding.bodies import PROTOBUF
+from tests.apiserver.access import binding
+from tests.apiserver.objects import namespace
+from tests.support.apiserver.past import remove_namespace
+from tests.support.kube_api import account_token
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -84,3 +88,16 @@ async def test_an_exact_list_has_the_objects_of_its_version(rest, api):
     _, found = await rest("GET", f"{MAPS}?resourceVersion={version}&resourceVersionMatch=Exact")
     assert (found["metadata"]["resourceVersion"], len(found["items"])) == (version, 1)
     assert (await rest("GET", f"{MAPS}?resourceVersion=999999&resourceVersionMatch=Exact"))[0] == 410
+
+
+async def test_versions_of_an_earlier_namespace_are_gone_for_the_next_tenant(rest, api):
+    version = (await api.namespaces.create(namespace("shop"))).metadata.resource_version
+    await remove_namespace(api, "shop")
+    await api.namespaces.create(namespace("shop"))
+    user = "system:serviceaccount:default:next"
+    await api.rolebindings.create(binding("next", "edit", user, kind="ClusterRole", namespace="shop"))
+    tenant = rest.with_token(await account_token(api, "next"))
+    path = f"/api/v1/namespaces/shop/secrets?resourceVersion={version}"
+    assert (await tenant("GET", f"{path}&resourceVersionMatch=Exact"))[0] == 410
+    async with tenant.request("GET", f"{path}&watch=1") as watch:
+        assert (await next_event(watch))["object"]["code"] == 410
