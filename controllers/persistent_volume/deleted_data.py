@@ -15,6 +15,7 @@ from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.rules.conditions import is_terminating
+from steersman.rules.tenants import RESTORED_FROM
 from steersman.rules.volumes.local_volumes import DRIVER, PURGE, TOPOLOGY
 from steersman.rules.volumes.persistent_volumes import UNDO_OF, claim_of
 from steersman.storage.v1.storage_class_pb2 import StorageClass
@@ -31,6 +32,16 @@ _BY_CLAIM_UID, _BY_UNDONE = "uid of the claim", "uid of the deleted claim"
 def _undone_by(claim: PersistentVolumeClaim) -> list[str]:
     uid = claim.metadata.annotations.get(UNDO_OF, "")
     return [uid] if uid and not claim.spec.volume_name and not is_terminating(claim) else []
+
+
+def _without_data(claim: Key, uid: str) -> str:
+    """Return the warning for a claim that gets no data. It does not tell whether another tenant's data exists."""
+    return (
+        f"the data of the deleted claim {uid} is gone: it expired, its space was needed, or it was not kept. "
+        "If it was in an earlier namespace of this name, an administrator can annotate this namespace with "
+        f"{RESTORED_FROM}=EARLIER_UID. Otherwise restore it from a backup, or start with an empty volume: "
+        f"steer annotate pvc {claim.name} -n {claim.namespace} {UNDO_OF}-"
+    )
 
 
 class RecoveryController:
@@ -77,21 +88,18 @@ class RecoveryController:
         # Not from a cache, which may still have the earlier namespace of this name.
         tenant = tenants.tenant_of(await self._api.namespaces.get(key.namespace))
         for volume in self._volumes.by_index(_BY_CLAIM_UID, uid):
-            if volume.spec.claim_ref.namespace == key.namespace and tenants.owns(tenant, volume):
-                await self._take_over(claim, volume)
+            if volume.spec.claim_ref.namespace == key.namespace:
+                if tenants.owns(tenant, volume):
+                    await self._take_over(claim, volume)
+                else:
+                    self._warn(claim, _without_data(key, uid))
                 return Result(requeue_after_s=RECHECK_S)
         storage_class = self._classes.get(Key("", claim.spec.storage_class_name))
         if storage_class is None:
             name = claim.spec.storage_class_name
             self._warn(claim, f"storage class {name!r} not found: create it, and the claim gets the deleted data")
         elif storage_class.provisioner != DRIVER or not await self._recover(claim, storage_class, tenant):
-            self._warn(
-                claim,
-                f"the data of the deleted claim {uid} is gone: it expired, its space was needed, it was not kept, "
-                "or it belongs to an earlier namespace of this name. "
-                "Restore it from a backup, or start with an empty volume: "
-                f"steer annotate pvc {key.name} -n {key.namespace} {UNDO_OF}-",
-            )
+            self._warn(claim, _without_data(key, uid))
         else:
             return None
         return Result(requeue_after_s=RECHECK_S)

@@ -188,9 +188,11 @@ def test_a_stateful_set_comes_back_after_the_claims_that_were_deleted_apart(shop
 
 
 def test_a_run_that_stopped_is_continued(shop: Shop) -> None:
+    uid = shop.get(f"ns/{shop.name}")["metadata"]["uid"]
     shop.database()
     shop.settings(a="1")
     shop.steer("delete", "namespace", shop.name)
+    [deletion] = json.loads(shop.steer("undo", "--list", f"ns/{shop.name}", "-o", "json"))
     shop.steer("create", "namespace", shop.name)
     quota = {"hard": {"persistentvolumeclaims": "0"}}
     shop.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q"}, "spec": quota})
@@ -199,11 +201,12 @@ def test_a_run_that_stopped_is_continued(shop: Shop) -> None:
     eventually_sync(lambda: "exceeds quota" in shop.run(*refused, stdin=claim).err)
     assert "--skip-conflicts undoes the rest" in shop.run("undo", f"ns/{shop.name}", "--yes").err
     assert shop.get("cm/c") is None
-    command = ("undo", f"ns/{shop.name}", "--yes", "--skip-conflicts")
+    command = ("undo", str(deletion["number"]), "--yes", "--skip-conflicts")
     assert "Stopped here" in shop.run(*command).err
     # It would have made an empty claim.
     assert shop.get("sts/db") is None
     shop.steer("delete", "quota/q")
+    shop.steer("annotate", f"ns/{shop.name}", f"steersman.io/restored-from={uid}")
     eventually_sync(lambda: shop.run(*refused, stdin=claim).code == 0)
     output = shop.steer(*command)
     assert (steps(output)["configmaps/c"], steps(output)["statefulsets.apps/db"]) == ("done", "restore")
