@@ -202,7 +202,7 @@ class Controller:
         held = min(allocated_bytes(image), volume.bytes)
         is_temporary = request.parameters.get(TEMPORARY) == "true"
         if is_temporary:
-            self._pool.make_headroom(temporary.held_bytes(self._pool) + held)
+            temporary.prepare_snapshot(self._pool, image, held)
         else:
             self._pool.make_room(held)
         record = Record(

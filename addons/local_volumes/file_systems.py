@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import errno
 import fcntl
-import os
 import stat
 import struct
 import subprocess
@@ -22,9 +21,11 @@ EXT4_BYTES_MIN = 4 * MIB
 # A clone has the UUID of its original, and both may be mounted. Freed blocks go back to the pool.
 _MOUNT_OPTIONS = {XFS: ("nouuid", "discard"), EXT4: ("discard",)}
 _TIMEOUT_S = 300.0
-_XFS_FREE_EOFBLOCKS = 0x8080583A
-# struct xfs_fs_eofblocks: version 1, and the flag to wait for files that are in use.
-_ALL_FILES = struct.pack("=II120x", 1, 1)
+_GET_ATTRIBUTES = 0x801C581F
+_SET_ATTRIBUTES = 0x401C5820
+# struct fsxattr: flags, ..., the extent size for copy on write.
+_ATTRIBUTES = struct.Struct("=I12sI8x")
+_COW_EXTENT_SIZE = 0x10000
 
 
 class FileSystemError(Exception):
@@ -99,10 +100,9 @@ def grow_mounted(kind: str, device: LoopDevice, target: Path) -> None:
             raise
 
 
-def free_preallocations(target: Path) -> None:
-    """Free the blocks that an XFS has set aside for later writes: 128 KiB around each write to a shared block."""
-    descriptor = os.open(target, os.O_RDONLY)
-    try:
-        fcntl.ioctl(descriptor, _XFS_FREE_EOFBLOCKS, _ALL_FILES)
-    finally:
-        os.close(descriptor)
+def set_preallocation(image: Path, *, is_enabled: bool) -> None:
+    """Choose whether XFS takes 128 KiB around each write to a shared block. That default avoids fragmentation."""
+    with image.open("rb") as file:
+        flags, others, _ = _ATTRIBUTES.unpack(fcntl.ioctl(file, _GET_ATTRIBUTES, bytes(_ATTRIBUTES.size)))
+        flags = flags & ~_COW_EXTENT_SIZE if is_enabled else flags | _COW_EXTENT_SIZE
+        fcntl.ioctl(file, _SET_ATTRIBUTES, _ATTRIBUTES.pack(flags, others, 0 if is_enabled else SECTOR_BYTES))

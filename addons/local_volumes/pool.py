@@ -178,16 +178,13 @@ class Pool:
         disk = os.statvfs(self.root)
         if disk.f_bavail * disk.f_frsize < min(MARGIN_BYTES, disk.f_blocks * disk.f_frsize * FREE_SHARE):
             return f"the disk of {self.root} is full"
-        if self._is_over_capacity():
-            file_systems.free_preallocations(self._mount)
-            if self._is_over_capacity():
-                return "the pool is full"
-        return ""
-
-    def _is_over_capacity(self) -> bool:
         pool = os.statvfs(self._mount)
         headroom = pool.f_blocks * pool.f_frsize - self._capacity_bytes
-        return pool.f_bfree * pool.f_frsize < headroom * (1 - OVERHEAD_SHARE)
+        return "the pool is full" if pool.f_bfree * pool.f_frsize < headroom * (1 - OVERHEAD_SHARE) else ""
+
+    def spare_bytes(self) -> int:
+        """Return the space that neither volumes nor snapshots may need, and that holds no kept data."""
+        return self._unpromised_bytes(sum(each.allocated_bytes for each in self.deleted.oldest_first()))
 
     def free_bytes(self) -> int:
         """Return the space that no volume or snapshot may need, and that the disk has. Kept data counts as free."""

@@ -64,9 +64,12 @@ def replay_journal(pool: Pool, record: Record, image: Path) -> None:
     target.rmdir()
 
 
-def held_bytes(pool: Pool) -> int:
-    """Return the space that temporary data takes if its volumes are overwritten completely."""
-    return sum(max(images.values()) for images in _by_snapshot(pool).values())
+def prepare_snapshot(pool: Pool, image: Path, shared_bytes: int) -> None:
+    """Prepare for the worst case, in which all volumes with temporary snapshots are overwritten."""
+    held = shared_bytes + sum(max(images.values()) for images in _by_snapshot(pool).values())
+    pool.make_headroom(held)
+    # With preallocation, the scattered writes of a database fill the pool up to 32 times as fast.
+    file_systems.set_preallocation(image, is_enabled=held <= pool.spare_bytes())
 
 
 def evict_one(pool: Pool, reason: str) -> bool:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ import grpc
 from csi import csi_pb2, deleted_volumes_pb2, volume_transfer_pb2
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
+from steersman._base import file_tree
 
 from tests.support import leftovers
 from tests.support.eventually import eventually_sync
@@ -128,13 +128,13 @@ def running_driver(*flags: str, node: str = "n1") -> Iterator[Driver]:
             yield driver
         finally:
             driver.clean_up()
-            shutil.rmtree(driver.folder)
+            file_tree.remove(driver.folder)
 
 
 def remove_abandoned(folder: str) -> None:
     """Remove the mounts, devices and files of a killed run's driver."""
     Driver(Path(folder)).clean_up()
-    shutil.rmtree(folder)
+    file_tree.remove(Path(folder))
 
 
 def devices_of(driver: Driver) -> list[str]:

@@ -105,3 +105,16 @@ def test_a_full_volume_is_overwritten_during_its_backup_even_without_the_driver(
     driver.kill()
     driver.start("--pool-size", "2Gi")
     assert free(driver) - before == pytest.approx(1024 * MIB, rel=0.05)
+
+
+def test_scattered_writes_take_only_their_own_blocks_when_the_pool_is_promised(driver: Driver) -> None:
+    original = Staged(driver, driver.create("db", 920, BLOCK).volume_id, BLOCK)
+    fill(original, b"a", 64)
+    take(original)
+    before = driver.image(original.volume).stat().st_blocks
+    with data(original).open("r+b") as file:
+        for offset in range(0, 64 * MIB, MIB // 4):
+            os.pwrite(file.fileno(), bytes(4096), offset)
+        os.fsync(file.fileno())
+    assert (driver.image(original.volume).stat().st_blocks - before) * 512 < 2 * MIB
+    original.end()
