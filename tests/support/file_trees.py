@@ -72,8 +72,8 @@ def _create(path: bytes, kind: str, chance: Random, others: list[bytes], is_plai
         os.symlink(chance.choice((b"..", b"/nowhere", b"t" * 1000, b"a//b/" if is_plain else b"\xff\x80")), path)
     elif kind == "special":
         file_type = chance.choice((stat.S_IFIFO, stat.S_IFCHR, stat.S_IFBLK, *(() if is_plain else (stat.S_IFSOCK,))))
-        # No driver has this major number.
-        os.mknod(path, file_type, os.makedev(4000, chance.randrange(1000)))
+        # This major number is reserved for experiments.
+        os.mknod(path, file_type, os.makedev(60, chance.randrange(1000)))
     else:
         with open(path, "xb", buffering=0) as file:
             if kind == "sparse":
