@@ -72,8 +72,10 @@ class NamespaceController:
             return None
         # Running pods may still need the other objects.
         content = await self._empty([POD], key.name)
-        if not content.remaining and not content.failures:
+        if content is not None and not content.remaining and not content.failures:
             content = await self._empty([kind for kind in kinds.every() if kind.namespaced and kind != POD], key.name)
+        if content is None:
+            return None
         if content.remaining or content.failures:
             await self._write_status(namespace, content)
             for error in content.failures.values():
@@ -82,8 +84,11 @@ class NamespaceController:
         await self._finalize(key.name)
         return None
 
-    async def _empty(self, contents: Sequence[Kind], namespace: str) -> _Content:
-        """Delete all objects of some kinds. Makes no calls while the caches show only terminating objects."""
+    async def _empty(self, contents: Sequence[Kind], namespace: str) -> _Content | None:
+        """Delete all objects of some kinds; return None if the namespace was finalized already.
+
+        Makes no calls while the caches show only terminating objects.
+        """
         cached: dict[Kind, Sequence[ApiObject]] = {
             kind: found
             for kind in contents
@@ -92,6 +97,8 @@ class NamespaceController:
         if cached and all(obj.metadata.HasField("deletion_timestamp") for found in cached.values() for obj in found):
             return _Content(cached)
         content = _Content()
+        if not await self._is_held(namespace):
+            return None
 
         async def delete(kind: Kind) -> None:
             client: ResourceClient[ApiObject] = self._api.resource(kind)
@@ -109,6 +116,14 @@ class NamespaceController:
 
         await asyncio.gather(*map(delete, contents))
         return content
+
+    async def _is_held(self, name: str) -> bool:
+        """Return whether a namespace waits for this controller. The cache may still show an earlier one of its name."""
+        try:
+            found = await self._api.namespaces.get(name)
+        except errors.NotFound:
+            return False
+        return found.metadata.HasField("deletion_timestamp") and FINALIZER in found.spec.finalizers
 
     def _is_unseen(self, content: _Content) -> bool:
         """Return whether no event will tell of the deletion of a remaining object."""

@@ -7,6 +7,7 @@ from typing import Any
 
 from steersman import testing, until
 from steersman.client import Api
+from steersman.controller.informer import Key
 from steersman.controller.manager import Manager
 from steersman.core.v1 import ConfigMap, Namespace, Pod
 from steersman.rules.conditions import condition
@@ -98,5 +99,23 @@ def test_a_finalizer_in_the_spec_keeps_an_emptied_namespace() -> None:
             await namespaces.wait("brief", emptied, timeout_s=60)
             await namespaces.finalize(Namespace(metadata={"name": "brief"}))
             await namespaces.wait("brief", until.deleted(), timeout_s=60)
+
+    run_virtual(main())
+
+
+def test_a_stale_cache_does_not_empty_the_next_namespace_of_a_name(monkeypatch) -> None:
+    async def main() -> None:
+        async with testing.control_plane(seed=1) as plane:
+            api = plane.api
+            await api.namespaces.create(Namespace(metadata={"name": "shop"}))
+            stale = await api.namespaces.delete("shop")
+            await asyncio.sleep(30)
+            await api.namespaces.create(Namespace(metadata={"name": "shop"}))
+            await api.configmaps.create(ConfigMap(metadata={"name": "settings", "namespace": "shop"}))
+            manager = Manager(api, name="behind")
+            controller = NamespaceController(manager)
+            monkeypatch.setattr(manager.informer(Namespace), "get", lambda _key: stale)
+            await controller.reconcile(Key("", "shop"))
+            await api.configmaps.get("settings", namespace="shop")
 
     run_virtual(main())
