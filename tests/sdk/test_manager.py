@@ -334,3 +334,9 @@ async def test_handlers_get_a_new_object_whole_and_the_cache_keeps_a_part() -> N
     running.cancel()
     assert changes == [(None, {"v": "1"}), ({}, {"v": "2"})]
     assert [dict(each.data) for each in informer.list()] == [{}]
+
+
+async def test_a_controller_uses_the_empty_queue_that_it_is_given():
+    queue = WorkQueue()
+    Controller("test", asyncio.sleep, queue=queue).enqueue("key")
+    assert len(queue) == 1

@@ -74,7 +74,7 @@ class Controller(Generic[K]):
         self.name = name
         self._reconcile = reconcile
         self._workers = workers
-        self.queue: WorkQueue[K] = queue or WorkQueue()
+        self.queue: WorkQueue[K] = queue if queue is not None else WorkQueue()
         self._clock = clock or current_clock()
         self._metrics = metrics
 
