@@ -85,7 +85,7 @@ class Controller:
         if source is not None:
             temporary.check_intact(source[1], self._node)
         if not is_copy:
-            self._pool.make_room(size)
+            self._pool.make_room(size, may_purge=request.parameters.get(TEMPORARY) != "true")
 
         def fill(image: Path) -> None:
             if source is not None:

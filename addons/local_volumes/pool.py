@@ -202,12 +202,13 @@ class Pool:
         promised = max(0, reserved - used)
         return min(size - reserved, disk.f_bavail * disk.f_frsize - promised)
 
-    def make_room(self, needed: int, *, recovered: str = "") -> None:
+    def make_room(self, needed: int, *, recovered: str = "", may_purge: bool = True) -> None:
         """Purge deleted volumes, oldest first, until more bytes can be promised. The caller holds the lock.
 
         Args:
             needed: the bytes.
             recovered: key of the kept data that the bytes are for, which stays.
+            may_purge: False for a scratch volume, which is worth less than kept data.
 
         Raises:
             Exhausted: all of them would not be enough. None was purged.
@@ -217,6 +218,8 @@ class Pool:
         kept = self.deleted.oldest_first()
         missing = needed - self._unpromised_bytes(sum(each.allocated_bytes for each in kept))
         missing -= sum(each.allocated_bytes for each in kept if each.key == recovered)
+        if missing > 0 and not may_purge:
+            raise Exhausted(f"node {self.node} has no room for a scratch volume beside the data that it keeps for undo")
         victims = []
         for each in kept:
             if missing > 0 and each.key != recovered:

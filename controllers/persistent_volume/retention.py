@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING
 
 import csi
-from steersman.rules.volumes.local_volumes import KEEP_HOURS
+from steersman.rules.volumes.local_volumes import keep_hours
 
 from controllers.persistent_volume import tenants
 
@@ -14,7 +13,6 @@ if TYPE_CHECKING:
     from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
     from steersman.storage.v1 import StorageClass
 
-DEFAULT_HOURS = 24.0
 # Owners of temporary claims, whose data would only displace the data of other claims.
 _TEMPORARY = frozenset({("v1", "Pod"), ("backup.steersman.io/v1", "Backup")})
 
@@ -26,18 +24,12 @@ def is_temporary(claim: PersistentVolumeClaim) -> bool:
 
 def keep_request(volume: PersistentVolume, storage_class: StorageClass | None) -> tuple[csi.KeepRequest, str]:
     """Return the request that deletes a volume, and a warning if its time is invalid. The default applies then."""
-    of_class = storage_class.metadata.annotations.get(KEEP_HOURS) if storage_class is not None else None
-    text = volume.metadata.annotations.get(KEEP_HOURS, of_class)
-    try:
-        hours = DEFAULT_HOURS if text is None else float(text)
-    except ValueError:
-        hours = math.nan
-    is_valid = 0 <= hours * 3600 < math.inf
+    hours, warning = keep_hours(volume, storage_class)
     claim = volume.spec.claim_ref
     request = csi.KeepRequest(
         volume_id=volume.spec.persistent_volume_source.csi.volume_handle,
         origin=csi.Origin(namespace=claim.namespace, name=claim.name, uid=claim.uid or volume.metadata.uid),
         namespace_uid=tenants.namespace_uid(volume),
-        keep_seconds=(hours if is_valid else DEFAULT_HOURS) * 3600,
+        keep_seconds=hours * 3600,
     )
-    return request, "" if is_valid else f"{KEEP_HOURS} is {text!r}, not a number of hours; keeping the data for a day"
+    return request, warning

@@ -5,13 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import csi
-from steersman.rules.tenants import earlier_uids
+from steersman.rules.tenants import BOUND_IN, earlier_uids
 
 if TYPE_CHECKING:
     from steersman.core.v1 import Namespace, PersistentVolume
-
-# On a volume: NAMESPACE_UID/CLAIM_UID. With the claim's UID, a rewritten claimRef voids it.
-BOUND_IN = "steersman.io/bound-in"
 
 
 def record(volume: PersistentVolume, namespace: Namespace) -> None:

@@ -12,6 +12,8 @@ RESTORED_FROM = "steersman.io/restored-from"
 # On a restored namespace: all UIDs that it had, oldest first, separated by commas. The apiserver maintains it.
 EARLIER_UIDS = "steersman.io/earlier-uids"
 EARLIER_UIDS_MAX = 32
+# On a volume: NAMESPACE_UID/CLAIM_UID. With the claim's UID, a rewritten claimRef voids it.
+BOUND_IN = "steersman.io/bound-in"
 
 
 def earlier_uids(namespace: Namespace) -> list[str]:

@@ -95,6 +95,14 @@ def test_the_oldest_data_goes_when_its_space_is_needed(driver: Driver, need: str
     assert [is_kept(driver, name) for name in "abc"] == [False, need != "recovery", True]
 
 
+def test_a_scratch_volume_takes_no_space_from_kept_data(driver: Driver) -> None:
+    keep(driver, "a")
+    size_mib = free_mib(driver) - 1
+    with pytest.raises(grpc.RpcError, match="beside the data that it keeps for undo"):
+        driver.create("scratch", size_mib, BLOCK, parameters={"steersman.io/temporary": "true"})
+    assert is_kept(driver, "a")
+
+
 def test_a_request_that_cannot_fit_purges_nothing(driver: Driver) -> None:
     keep(driver, "a")
     with pytest.raises(grpc.RpcError, match="RESOURCE_EXHAUSTED"):
