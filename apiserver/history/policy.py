@@ -19,8 +19,11 @@ _UNRECORDED = frozenset(
         "volumeattachments.storage.k8s.io",
     }
 )
-# A controller would make these again, but without the data or with another password.
-_IRREPLACEABLE = frozenset({"persistentvolumeclaims", "secrets"})
+# A controller would make these again, but without the data or with another password. A StatefulSet is the only
+# link between the resource of an operator and its claims.
+_IRREPLACEABLE = frozenset({"persistentvolumeclaims", "secrets", "statefulsets.apps"})
+# The temporary objects of backups and restores would displace the deletions of users.
+_TEMPORARY_LABEL = "backup.steersman.io/owner"
 _COMPONENTS = frozenset(
     {
         "system:apiserver",
@@ -30,6 +33,8 @@ _COMPONENTS = frozenset(
         "system:kube-scheduler",
     }
 )
+# Their updates complete the creation of restored objects. An undo of a replaced claim means its deletion, not these.
+_RESTORERS = frozenset({"system:serviceaccount:kube-system:backup", "system:serviceaccount:kube-system:backup-objects"})
 # The Endpoints of a Service have this label in place of an owner.
 _ENDPOINTS_MANAGED_BY = "endpoints.kubernetes.io/managed-by"
 
@@ -43,12 +48,14 @@ def records_deletion(resource: str, obj: ApiObject) -> bool:
     """Return whether the deletion of an object is recorded, whoever asks for it."""
     if resource in _UNRECORDED or obj.metadata.HasField("deletion_timestamp"):
         return False
-    return resource in _IRREPLACEABLE or not _is_controlled(resource, obj)
+    if resource in _IRREPLACEABLE:
+        return obj.metadata.namespace != "kube-system" or _TEMPORARY_LABEL not in obj.metadata.labels
+    return not _is_controlled(resource, obj)
 
 
 def records_update(user: User, resource: str, old: ApiObject, new: ApiObject) -> bool:
     """Return whether an update of more than the status is recorded."""
-    if resource in _UNRECORDED or is_component(user):
+    if resource in _UNRECORDED or is_component(user) or user.name in _RESTORERS:
         return False
     if old.metadata.HasField("deletion_timestamp") or _is_controlled(resource, old):
         return False
