@@ -19,10 +19,10 @@ def main(arguments: Sequence[str] | None = None) -> None:
     # Imported here so that --help responds immediately.
     with without_collector():
         from addons.backup import bootstrap
-        from addons.backup.mover_pod import MoverSettings
+        from addons.backup.plan.values import MoverSettings
 
     settings = MoverSettings(given.image, sys.executable, given.host_directory)
-    run(lambda stop: bootstrap.serve(given.config, settings, stop))
+    run(lambda stop: bootstrap.serve(given.config, settings, stop, elects_leader=given.leader_elect))
 
 
 if __name__ == "__main__":

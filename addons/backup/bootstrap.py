@@ -9,17 +9,19 @@ from google.protobuf.message import Message
 from steersman.client import connect
 from steersman.config import ConfigError
 from steersman.controller.informer import Key
+from steersman.controller.leader_election import LeaderElection
 from steersman.controller.manager import Manager
 from steersman.controller.program import run_until
 from steersman.custom_resources import discovery
 from steersman.messages import codec
 from steersman.server.run import StartError
 
-from addons.backup.backups import BackupController
-from addons.backup.custom_objects import CustomClients
-from addons.backup.model import GROUP, SCHEDULE_LABEL
-from addons.backup.mover_pod import MoverSettings
-from addons.backup.restores import RestoreController
+from addons.backup.controller import Planner, RunController, release_lost_pods
+from addons.backup.custom_objects import CustomClients, phase_of
+from addons.backup.model import GROUP, NAMESPACE, SCHEDULE_LABEL
+from addons.backup.observer import Observer
+from addons.backup.plan import backup, in_place, restore
+from addons.backup.plan.values import MoverSettings
 from addons.backup.schedules import ScheduleController
 
 
@@ -30,25 +32,35 @@ async def add_controllers(manager: Manager, settings: MoverSettings) -> None:
         clients = CustomClients(api, {each.kind: each for each in await discovery.load(api) if each.group == GROUP})
     except KeyError as error:
         raise StartError(f"the cluster lacks the kind {error}; steer addons enable backup") from error
-    backup = clients.backups.kind.message
-    manager.reconciler(backup, workers=1)(BackupController(api, clients, settings, clock).reconcile)
-    manager.reconciler(clients.restores.kind.message)(RestoreController(api, clients, settings, clock).reconcile)
+    observer = Observer(manager, clients, settings)
+    RunController(manager, clients, clients.backups, observer, Planner(backup.needs, backup.plan, backup.fail))
+    planner = Planner(restore.needs, restore.plan, restore.fail, in_place.is_committed)
+    RunController(manager, clients, clients.restores, observer, planner)
+    release_lost_pods(manager, clients)
     schedules = ScheduleController(clients, clock)
-    manager.reconciler(clients.schedules.kind.message, watches={backup: _schedule_of})(schedules.reconcile)
+    manager.reconciler(clients.schedules.kind.message, watches={clients.backups.kind.message: _schedule_of})(
+        schedules.reconcile
+    )
 
 
 def _schedule_of(old: Message | None, new: Message | None) -> list[Key]:
+    if phase_of(old) == phase_of(new):
+        return []
     labels = [codec.encode(each)["metadata"].get("labels", {}) for each in (old, new) if each is not None]
     return [Key("", each[SCHEDULE_LABEL]) for each in labels if SCHEDULE_LABEL in each]
 
 
-async def serve(config: Path | None, settings: MoverSettings, stop: asyncio.Event) -> None:
+async def serve(
+    config: Path | None, settings: MoverSettings, stop: asyncio.Event, *, elects_leader: bool = False
+) -> None:
     """Run until `stop` is set. Raises StartError."""
     try:
         api = connect(config)
     except ConfigError as error:
         raise StartError(str(error)) from error
     async with api:
-        manager = Manager(api, "backup")
+        manager = Manager(
+            api, "backup", leader_election=LeaderElection(NAMESPACE, retry_period_s=4) if elects_leader else None
+        )
         await add_controllers(manager, settings)
         await run_until(manager, stop)

@@ -92,6 +92,16 @@ items:
                   type: integer
                   minimum: 1
                   default: 600
+                verify: &verify
+                  description: Restore the claims into scratch volumes, run a command on those of each pod, and delete them.
+                  type: object
+                  required: [image, command]
+                  properties:
+                    image: {type: string, minLength: 1}
+                    command: {description: "It finds the volumes at /volumes/NAMESPACE/CLAIM, and their paths in $VOLUMES.", type: array, minItems: 1, items: {type: string}}
+                    claims: {description: "The claims to check, as NAME or NAMESPACE/NAME; by default all.", type: array, items: {type: string, minLength: 1}}
+                    runAsUser: {description: By default the user of the image., type: integer, minimum: 0}
+                    timeoutSeconds: {description: Time for each run of the command., type: integer, minimum: 1, default: 3600}
             status: &status
               type: object
               properties:
@@ -111,12 +121,13 @@ items:
                     notRestored:
                       description: The first 100 objects that failed, and the first 100 that were skipped.
                       type: array
-                      items:
+                      items: &omission
                         type: object
                         properties:
                           object: {type: string}
                           phase: {type: string}
                           message: {type: string}
+                    notSaved: {description: The kinds that the backup could not list., type: array, items: *omission}
                 stepStartTime: {type: string}
                 completionTime: {type: string}
                 conditions:
@@ -146,6 +157,20 @@ items:
                       method: {description: "Snapshot, or Live if the files were read while pods could change them.", type: string}
                       bytes: {description: Size of its files., type: integer}
                       target: {description: Name of the restored claim., type: string}
+                      listing: {description: ID of the snapshot of restic that describes its files., type: string}
+                      requiredBytes: {description: Size of a new local volume that holds its files., type: integer}
+                      attempt: {description: Number of earlier attempts to fill a volume., type: integer}
+                      volumeName: {description: The filled volume., type: string}
+                      undoOf: {description: UID of the deleted claim whose data it gets., type: string}
+                      replacedUid: {description: UID of the claim that a restore in place deletes., type: string}
+                      hadPods: {description: A restore in place waits until a pod of the claim is ready., type: boolean}
+                retryTime: {description: Time of the next attempt to delete the data of an expired backup., type: string}
+                verification:
+                  description: The result of spec.verify.
+                  type: object
+                  properties:
+                    phase: {description: "Running, Completed or Failed.", type: string}
+                    message: {type: string}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
   metadata: {name: restores.backup.steersman.io}
@@ -161,17 +186,20 @@ items:
       additionalPrinterColumns: *columns
       schema:
         openAPIV3Schema:
-          description: Creates the objects of a backup, and claims with its data. It never changes an existing object.
+          description: Creates the objects of a backup, and claims with its data. Only inPlace changes existing objects.
           type: object
           required: [spec]
           properties:
             spec:
               type: object
-              required: [repository, backup]
               x-kubernetes-validations:
               - {rule: self == oldSelf, message: the spec cannot change; create another Restore}
               - rule: has(self.__namespace__) || !(has(self.claims) || has(self.targetNamespace))
                 message: claims and targetNamespace need a namespace
+              - rule: "has(self.claims) && self.claims.exists(c, has(c.undoOf)) ? has(self.inPlace) && self.inPlace && !has(self.backup) && self.claims.all(c, has(c.undoOf)) : has(self.repository) && has(self.backup)"
+                message: set repository and backup; or inPlace, and undoOf for every claim
+              - rule: "!(has(self.inPlace) && self.inPlace) || has(self.claims) && size(self.claims) > 0 && !has(self.targetNamespace) && !has(self.verify) && self.claims.all(c, !has(c.target) || c.target == c.name)"
+                message: inPlace needs claims, and takes no new names and no verify
               properties:
                 repository: *repository
                 backup: {description: Name of the backup in the repository. Its object need not exist., type: string, minLength: 1}
@@ -187,10 +215,18 @@ items:
                     properties:
                       name: {type: string, minLength: 1}
                       target: {description: Name of the new claim; by default the same., type: string, minLength: 1}
+                      undoOf: {description: UID of a deleted claim. Its kept data is taken instead of a backup., type: string, minLength: 1}
+                      storageClassName: {description: Class of this claim., type: string}
                 targetNamespace: {description: New name of the namespace; by default the same., type: string, maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"}
                 storageClassName: {description: Class of the new claims; by default the same., type: string, minLength: 1}
                 nodeSelector: {description: Labels of the nodes for the new volumes., type: object, additionalProperties: {type: string}}
                 timeoutSeconds: *timeout
+                sizes:
+                  description: Larger sizes for the volumes of claims, by NAME or NAMESPACE/NAME. The claims keep their requests.
+                  type: object
+                  additionalProperties: {type: string, pattern: "^[0-9]{1,15}([.][0-9]{1,3})?([kMGT]|[KMGT]i)?$"}
+                inPlace: {description: "Replace the data of existing claims, and restart their pods. The replaced data is kept for steer undo.", type: boolean}
+                verify: *verify
             status: *status
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
@@ -229,9 +265,11 @@ items:
                 repository: *repository
                 namespaces: *namespaces
                 timeoutSeconds: *timeout
+                verify: *verify
             status:
               type: object
               properties:
                 lastScheduleTime: {type: string}
                 lastSuccessfulTime: {type: string}
                 message: {type: string}
+                lastVerifiedTime: {description: End of the last backup that passed spec.verify., type: string}

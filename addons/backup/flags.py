@@ -14,6 +14,9 @@ def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
     result = flags.parser("addons.backup", "Backs up and restores the data of volumes with restic.", examples=EXAMPLES)
     flags.add_apiserver_flags(result)
+    result.add_argument(
+        "--leader-elect", action="store_true", help="act only while holding the Lease kube-system/backup"
+    )
     group = result.add_argument_group("mover pods")
     group.add_argument("--image", required=True, metavar="NAME", help="their image, which every node must have")
     group.add_argument(

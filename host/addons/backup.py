@@ -20,21 +20,20 @@ _RBAC = "rbac.authorization.k8s.io"
 _CLUSTER_RULES = (
     ("get list watch", GROUP, "backuprepositories backups restores backupschedules"),
     ("update", GROUP, "backuprepositories/status backups/status restores/status backupschedules/status"),
-    ("create delete", GROUP, "backups"),
-    ("list", "", "namespaces nodes pods"),
+    ("create delete", GROUP, "backups restores"),
+    ("update", GROUP, "restores"),
+    ("list watch", "", "namespaces nodes events"),
     ("create", "", "pods/exec"),
-    ("get list create", "", "persistentvolumeclaims"),
-    ("get list create update delete", "", "persistentvolumes"),
-    ("list", "storage.k8s.io", "storageclasses"),
-    ("list", "snapshot.storage.k8s.io", "volumesnapshotclasses"),
-    ("get list create delete", "snapshot.storage.k8s.io", "volumesnapshots"),
-    ("get list create update delete", "snapshot.storage.k8s.io", "volumesnapshotcontents"),
+    ("get list watch create update delete", "", "pods persistentvolumeclaims persistentvolumes"),
+    ("list watch", "storage.k8s.io", "storageclasses"),
+    ("list watch", "snapshot.storage.k8s.io", "volumesnapshotclasses"),
+    ("get list watch create delete", "snapshot.storage.k8s.io", "volumesnapshots"),
+    ("get list watch create update delete", "snapshot.storage.k8s.io", "volumesnapshotcontents"),
 )
 _NAMESPACE_RULES = (
-    ("get create delete", "", "pods"),
     ("get", "", "pods/log"),
-    ("list", "", "events"),
-    ("delete", "", "persistentvolumeclaims"),
+    ("list watch create delete", "", "configmaps"),
+    ("get list watch create update", "coordination.k8s.io", "leases"),
 )
 
 
@@ -43,8 +42,13 @@ def objects() -> list[dict[str, Any]]:
     labels = {"app": NAME}
     metadata = {"name": NAME, "namespace": NAMESPACE, "labels": labels}
     template = {"metadata": {"labels": labels}, "spec": _pod()}
-    # Two controllers could start two backups of one repository at once.
-    spec = {"replicas": 1, "strategy": {"type": "Recreate"}, "selector": {"matchLabels": labels}, "template": template}
+    # Two controllers could start two backups of one repository at once. A Lease covers a node that is cut off.
+    spec = {
+        "replicas": 1,
+        "strategy": {"type": "Recreate"},
+        "selector": {"matchLabels": labels},
+        "template": template,
+    }
     return [
         *load_file(DEFINITIONS)["items"],
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata},
@@ -82,7 +86,12 @@ def _role(kind: str, metadata: dict[str, str], rows: tuple[tuple[str, str, str],
 
 def _pod() -> dict[str, Any]:
     folders = [folder for folder in mounted_folders() if folder != Path("/etc")]
-    command = python("addons.backup", f"--image={images.BUSYBOX}", *(f"--host-directory={each}" for each in folders))
+    command = python(
+        "addons.backup",
+        "--leader-elect",
+        f"--image={images.BUSYBOX}",
+        *(f"--host-directory={each}" for each in folders),
+    )
     spec = pod_spec(Program(NAME, command), command, folders, [])
     [container] = spec["containers"]
     container |= {

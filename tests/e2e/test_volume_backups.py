@@ -81,7 +81,7 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     source = {"backup": "monday", "namespace": "default"}
     restore = ("create", "restore", "--from", "monday", "-n", "default")
     over = made.run(*restore)
-    assert (over.code, "default/data: the claim exists and is never" in over.err) == (1, True), over
+    assert (over.code, "default/data: the claim default/data exists and is never" in over.err) == (1, True), over
     assert "default/data exists and is never overwritten" in made.run(*restore, "--claim", "data").err
     assert "there is no namespace nowhere" in made.run(*restore, "--claim", "data", "--to-namespace", "nowhere").err
     # Without the data of its claims, the pod stays away.
@@ -101,8 +101,9 @@ def test_failures_and_interruptions_change_no_claim(database: World, tmp_path: P
     pack = max((each for each in (tmp_path / "data").rglob("*") if each.is_file()), key=lambda it: it.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
     phase, message = run(made, "Restore", "damaged", **source, targetNamespace="damaged")
-    assert "damaged" not in made.steer("get", "namespaces")
-    assert (phase, "restic restore failed" in message) == ("Failed", True)
+    assert (phase, message.startswith("default/data: ")) == ("PartiallyFailed", True), message
+    assert made.steer("get", "pods,pvc", "-n", "damaged", "-o", "name").split() == ["persistentvolumeclaim/log"]
+    made.steer("delete", "namespace", "damaged")
     wait_for_cleanup(made)
     assert claims(made) == ["data", "data-2", "log", "log-2"]
     assert shell(made, "db", LISTING) == saved

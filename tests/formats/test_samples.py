@@ -333,7 +333,7 @@ USES = {
 }
 RELEASED = [
     pytest.param(stored, release, id=f"{release.name}-{stored.name}")
-    for stored in FORMATS
+    for stored in USES
     for release in releases()[USES[stored][0] :]
 ]
 
@@ -344,7 +344,7 @@ async def test_a_sample_of_a_release_opens_whole_and_takes_writes(stored, releas
         await USES[stored][1](folder, release)
 
 
-@pytest.mark.parametrize("stored", [each for each in FORMATS if USES[each][0] < len(releases())], ids=lambda x: x.name)
+@pytest.mark.parametrize("stored", [each for each in USES if USES[each][0] < len(releases())], ids=lambda x: x.name)
 async def test_what_the_next_release_writes_is_refused_and_left_unchanged(stored):
     use, last = USES[stored][1], releases()[-1]
     with sample(stored) as folder:
@@ -355,6 +355,11 @@ async def test_what_the_next_release_writes_is_refused_and_left_unchanged(stored
             await use(folder, last)
         assert contents(folder) == before
     assert str(folder) in str(refused.value) or "secret/release.web.v1 in namespace default" in str(refused.value)
+
+
+def test_every_format_has_a_use():
+    # test_backups_and_history.py has that one, because restic is slow.
+    assert set(FORMATS) - set(USES) == {formats.BACKUP_REPOSITORY}
 
 
 def test_the_page_lists_every_format_with_its_version():

@@ -6,5 +6,6 @@ restic.py     the program restic; restic_errors.py reads its errors
 volumes.py    saves and restores the data of a claim
 files/        the listing of a volume's files, and the checks against it
 objects.py    reads the objects of a cluster, and creates them again
+contents.py   describes a backup to the controller of a restore. Pure.
 selection.py  which objects are saved, and which are restored. Pure.
 """

@@ -70,8 +70,14 @@ async def recreate(
 
 async def _restore(api: Api, target: Target, old: Any) -> str:
     """Create a deleted object again; return the outcome in words."""
+    from steersman.messages import codec
+    from steersman.rules.recreation.fields import Origin, creatable, has_data
+
+    saved = codec.encode_object(old)
+    # The volume of a claim went with it, so the claim has to ask for its deleted data.
+    wanted = creatable(saved, Origin.HISTORY if has_data(saved) else Origin.EXPORT)
     try:
-        await api.resource(target.kind).create(portable_object(old))
+        await api.resource(target.kind).create(codec.decode_object(wanted))
     except errors.AlreadyExists:
         return f"{target} exists again; check it with steer get"
     except errors.ApiError as error:

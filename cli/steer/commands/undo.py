@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -13,9 +12,10 @@ import click
 from steersman import kinds
 
 from steer import session
-from steer.errors import FAILED, NOT_FOUND, USAGE, CommandError
+from steer.errors import FAILED, NOT_FOUND, USAGE, CommandError, print_error
 from steer.flags.params import DURATION, Command
 from steer.output import printers
+from steer.output.confirmation import confirm
 from steer.output.results import print_note
 from steer.undo.selection import CLAIMS, NAMESPACES, ObjectKey
 
@@ -33,6 +33,7 @@ Examples:
   steer undo 41 45-48                 take back changes by their numbers
   steer undo --purge secret/token     remove its earlier versions from the history
 """
+_GAP = "the store did not take all changes since then, so objects may be missing"
 _NUMBERS = re.compile(r"([1-9][0-9]{0,15})(?:-([1-9][0-9]{0,15}))?")
 
 
@@ -136,19 +137,9 @@ async def _purge(api: Api, place: ObjectKey, *, yes: bool) -> None:
     request = PurgeRequest(namespace=place.name) if is_namespace else PurgeRequest(**place._asdict())
     objects = f"{request.resource}/{request.name}" if request.name else "all objects"
     where = f" in namespace {request.namespace}" if request.namespace else ""
-    _confirm(f"Remove the history of {objects}{where} for good?", yes=yes)
+    confirm(f"Remove the history of {objects}{where} for good?", yes=yes)
     removed = await history_client.purge(api, request)
     printers.write(f"{removed} {'change' if removed == 1 else 'changes'} purged")
-
-
-def _confirm(question: str, *, yes: bool) -> None:
-    try:
-        if yes or click.confirm(question, default=False):
-            return
-    except click.Abort:
-        if sys.stdin.isatty():
-            raise
-    raise CommandError("not confirmed, so nothing was changed; --yes confirms in advance")
 
 
 async def _named_changes(api: Api, words: Sequence[str]) -> list[Change]:
@@ -181,12 +172,17 @@ async def _named_changes(api: Api, words: Sequence[str]) -> list[Change]:
 
 
 async def _undo(api: Api, words: Sequence[str], options: _Options) -> int:
+    from steer.backups import in_place
     from steer.undo import plan, report, volumes
-    from steer.undo.executor import Executor
+    from steer.undo.executor import execute
     from steer.undo.fact_reader import FactReader
 
     named = await _named_changes(api, words)
-    steps = plan.plan(await FactReader(api).read(named))
+    facts = await FactReader(api).read(named)
+    if replaced := in_place.replaced_claims(facts):
+        await in_place.undo(api, replaced, yes=options.yes, dry_run=options.dry_run)
+        return 0
+    steps = plan.plan(facts)
     now = datetime.now(UTC)
     notes = {
         step.key: volumes.forecast(step, await volumes.read_volume(api, step), now.timestamp())
@@ -199,15 +195,21 @@ async def _undo(api: Api, words: Sequence[str], options: _Options) -> int:
     if conflicts and not (options.skip_conflicts and conflicts < len(steps)):
         advice = "; --skip-conflicts undoes the rest" if writes else ""
         raise CommandError(f"nothing was changed: {_objects(conflicts)} cannot be undone{advice}")
+    if facts.has_gap:
+        print_note(f"warning: {_GAP}")
     if options.dry_run:
         return 0
     if writes:
         printers.write("")
-        _confirm(f"Write {_objects(writes)}?", yes=options.yes)
-    failures = await Executor(api, lambda step, verb: printers.write(f"{step.key} {verb}")).run(steps)
-    has_data = await _report_volumes(api, steps, options.timeout_s)
-    if failures:
-        raise CommandError(f"{_objects(failures)} could not be written; the same command tries again")
+        confirm(f"Write {_objects(writes)}?", yes=options.yes)
+    problems = await execute(api, steps, lambda step, verb: printers.write(f"{step.key} {verb}"))
+    for key, problem in problems.items():
+        print_error(f"{key}: {problem}")
+    has_data = await _report_volumes(api, [step for step in steps if step.key not in problems], options.timeout_s)
+    if problems:
+        raise CommandError(f"{_objects(len(problems))} did not come back as before; the same command tries again")
+    if facts.has_gap:
+        raise CommandError(f"{_GAP}; compare the result with your manifests")
     return 0 if has_data else FAILED
 
 

@@ -3,24 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from steersman import auth_reviews, errors, kinds
 from steersman.apiextensions.v1 import CustomResourceDefinition
-from steersman.apps.v1 import StatefulSet
 from steersman.authorization.v1.self_subject_access_review_pb2 import SelfSubjectAccessReview
 from steersman.custom_resources.kind import kinds_of, versions_of
 from steersman.history.v1.history_pb2 import Change, ListChangesRequest, Versions
 from steersman.messages import codec
+from steersman.rules.recreation.claim_users import needs_claim
+from steersman.rules.recreation.fields import is_same
+from steersman.rules.recreation.manifest import has_finished, pod_template
 
 from steer.errors import CommandError
-from steer.output.results import print_note
-from steer.undo import history_client, restoration, selection
+from steer.undo import history_client, selection
 from steer.undo.plan import Facts, PastChange, parents_of
 from steer.undo.reversal import Manifest
-from steer.undo.selection import DEFINITIONS, STATEFUL_SETS, ObjectKey, key_of
+from steer.undo.selection import CLAIMS, DEFINITIONS, ObjectKey, key_of
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -63,37 +66,46 @@ class FactReader:
         oldest = min(named, key=lambda change: change.revision)
         if response.has_more and oldest.is_deletion and oldest.revision < response.changes[-1].revision:
             raise CommandError(f"change {oldest.number} is older than the latest {len(response.changes)} deletions")
-        if oldest.is_deletion and response.gap_time.seconds >= oldest.time.seconds:
-            print_note("warning: the store did not take all changes since then, so objects may be missing")
         changes = [*named, *selection.dependents(named, self._deletions)]
-        versions = await history_client.get_versions(self._api, (change.number for change in changes))
-        claims = await self._missing_claims(changes, versions)
-        versions |= await history_client.get_versions(self._api, (change.number for change in claims))
-        numbers = {change.number for change in named}
-        past = [
-            replace(await self._decode(change, versions[change.number]), is_named=change.number in numbers)
-            for change in (*changes, *claims)
-        ]
-        return await self._with_present(past)
+        places = set(map(key_of, changes))
+        probable = {key_of(each): each for each in selection.probable_dependents(changes, self._deletions)}
+        further = [each for key, each in probable.items() if key not in places and await self._is_wanted(each)]
+        changes += [*further, *selection.dependents(further, self._deletions)]
+        past = await self._read_versions(changes)
+        claims = await self._needed_claims(list(past.values()))
+        past |= await self._read_versions([each for each in claims if each.number not in past])
+        numbers = {change.number for change in (*named, *claims)}
+        facts = await self._with_present([replace(each, is_named=number in numbers) for number, each in past.items()])
+        return replace(facts, has_gap=oldest.is_deletion and response.gap_time.seconds >= oldest.time.seconds)
 
-    async def _missing_claims(self, changes: Sequence[Change], versions: dict[int, Versions]) -> list[Change]:
-        """Return the deletions of the claims that StatefulSets need, unless those are included or exist."""
-        included = set(map(key_of, changes))
-        found = []
-        for change in changes:
-            if change.resource != STATEFUL_SETS or not change.is_deletion:
+    async def _read_versions(self, changes: Sequence[Change]) -> dict[int, PastChange]:
+        versions = await history_client.get_versions(self._api, (change.number for change in changes))
+        return {change.number: await self._decode(change, versions[change.number]) for change in changes}
+
+    async def _is_wanted(self, deletion: Change) -> bool:
+        """Return whether a deleted object has no successor."""
+        live = await self._get(built_in_kind(deletion.resource), key_of(deletion))
+        return not live or is_same(live, deletion.uid)
+
+    async def _needed_claims(self, changes: Sequence[PastChange]) -> list[Change]:
+        """Return the deletions of the claims that workloads need once they are restored, or scaled up again."""
+        included = {key_of(each.change): each.change for each in changes}
+        by_namespace: dict[str, list[Change]] = defaultdict(list)
+        for change in self._deletions:
+            if change.resource == CLAIMS:
+                by_namespace[change.namespace_uid].append(change)
+        found: dict[ObjectKey, Change] = {}
+        for past in changes:
+            if not past.before or not pod_template(past.before) or (has_finished(past.before) and len(changes) > 1):
                 continue
-            old = StatefulSet.FromString(versions[change.number].before)
-            prefixes = [f"{each.metadata.name}-{change.name}" for each in old.spec.volume_claim_templates]
-            ordinals = range(old.spec.ordinals.start, old.spec.ordinals.start + old.spec.replicas)
-            since_s = old.metadata.creation_timestamp.seconds
-            for claim in selection.claims_of(change, prefixes, since_s, self._deletions):
-                if key_of(claim) in included or int(claim.name.rpartition("-")[2]) not in ordinals:
+            since_s = int(datetime.fromisoformat(past.before["metadata"]["creationTimestamp"]).timestamp())
+            for claim in selection.claim_deletions(past.change, since_s, by_namespace[past.change.namespace_uid]):
+                if not needs_claim(past.before, claim.name) or (past.after and needs_claim(past.after, claim.name)):
                     continue
-                live = await self._get(built_in_kind(claim.resource), key_of(claim))
-                if not live or restoration.is_same(live, claim.uid):
-                    found.append(claim)
-        return found
+                # A claim that was replaced after the change becomes a conflict.
+                if claim.revision > past.change.revision or await self._is_wanted(claim):
+                    found[key_of(claim)] = included.get(key_of(claim), claim)
+        return list(found.values())
 
     async def _decode(self, change: Change, versions: Versions) -> PastChange:
         if change.is_too_large:

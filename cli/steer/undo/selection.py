@@ -11,6 +11,9 @@ from steersman.history.v1.history_pb2 import Change
 NAMESPACES, CLAIMS = "namespaces", "persistentvolumeclaims"
 DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io"
 STATEFUL_SETS = "statefulsets.apps"
+SECRETS = "secrets"
+# The time after the deletion of a custom resource in which its operator and the garbage collector clean up.
+CLEANUP_S = 600
 
 
 class ObjectKey(NamedTuple):
@@ -51,19 +54,49 @@ def dependents(named: Sequence[Change], deletions: Iterable[Change]) -> list[Cha
     return found
 
 
-def claims_of(stateful_set: Change, prefixes: Sequence[str], since_s: int, deletions: Iterable[Change]) -> list[Change]:
-    """Return the latest deletion of each claim of a StatefulSet, whose controller would make an empty one instead.
+def probable_dependents(changes: Sequence[Change], deletions: Sequence[Change]) -> list[Change]:
+    """Return the deletions of data that followed that of a custom resource, and have no recorded cause.
+
+    The history lacks most objects that a controller owns, so a chain of owners can break, and some operators delete
+    claims that have no owner. A claim too many does less harm than an operator that starts with an empty one.
+    """
+    causes: dict[str, list[Change]] = defaultdict(list)
+    for change in changes:
+        if change.is_deletion and change.definition_uid:
+            causes[change.namespace_uid].append(change)
+    known = {change.uid for change in deletions}
+    return [
+        change
+        for change in deletions
+        if _is_cleanup(change) and known.isdisjoint(change.owner_uids)
+        # A cluster-scoped resource can own objects in any namespace.
+        if any(_follows(change, cause) for cause in (*causes[change.namespace_uid], *causes[""]))
+    ]
+
+
+def _is_cleanup(change: Change) -> bool:
+    is_by_operator = change.user.startswith("system:serviceaccount:")
+    if change.owner_uids:
+        return change.resource in (CLAIMS, SECRETS, STATEFUL_SETS) and (change.is_automatic or is_by_operator)
+    return change.resource == CLAIMS and is_by_operator
+
+
+def _follows(change: Change, cause: Change) -> bool:
+    return change.revision > cause.revision and change.time.seconds - cause.time.seconds <= CLEANUP_S
+
+
+def claim_deletions(workload: Change, since_s: int, deletions: Iterable[Change]) -> list[Change]:
+    """Return, for each name, the deletion of the claim that a workload would have used at one of its changes.
+
+    That is the first deletion after the change, since later ones are of replacements, or else the last one before it.
 
     Args:
-        stateful_set: its deletion.
-        prefixes: the names of its claims without their ordinals.
+        workload: its deletion or update.
         since_s: Unix time of its creation.
-        deletions: all deletions, the newest first.
+        deletions: the deletions of claims in its namespace, the newest first.
     """
-    latest: dict[str, Change] = {}
+    found: dict[str, Change] = {}
     for change in deletions:
-        if (change.resource, change.namespace_uid) == (CLAIMS, stateful_set.namespace_uid):
-            prefix, _, ordinal = change.name.rpartition("-")
-            if prefix in prefixes and ordinal.isdecimal() and change.time.seconds >= since_s:
-                latest.setdefault(change.name, change)
-    return list(latest.values())
+        if change.time.seconds >= since_s and (change.name not in found or change.revision > workload.revision):
+            found[change.name] = change
+    return list(found.values())

@@ -7,12 +7,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from steersman import errors
+from steersman.rules.recreation.manifest import annotations_of
 from steersman.rules.volumes.local_volumes import DRIVER
 from steersman.rules.volumes.persistent_volumes import PROVISIONER, UNDO_OF
 
 from steer.columns.cells import duration
 from steer.undo.plan import Step
-from steer.undo.restoration import annotations_of
 from steer.undo.selection import CLAIMS
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ CHECK_EVERY_S = 0.2
 
 def expects_data(step: Step) -> bool:
     """Return whether a step is about a claim that is to get its data back."""
-    return step.key.resource == CLAIMS and UNDO_OF in annotations_of(step.wanted or step.live or {"metadata": {}})
+    return step.key.resource == CLAIMS and bool(step.wanted) and UNDO_OF in annotations_of(step.wanted)
 
 
 def forecast(step: Step, volume: PersistentVolume | None, now_s: float) -> str:

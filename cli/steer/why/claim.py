@@ -9,7 +9,7 @@ from steersman.rules.conditions import condition
 from steersman.rules.volumes.persistent_volumes import DATA_MISSING, DEFAULT_CLASS, SELECTED_NODE, claims_in
 
 from steer.why.facts import Explanation, Facts, Finding, deletion, diagnose, format_event, join_names, newest
-from steer.why.lost_nodes import stranded_volumes
+from steer.why.lost_nodes import restore_advice, stranded_volumes
 
 if TYPE_CHECKING:
     from steersman.core.v1 import PersistentVolumeClaim, Pod
@@ -47,20 +47,20 @@ def diagnose_claim(facts: Facts[PersistentVolumeClaim]) -> Explanation:
 def _lost(facts: Facts[PersistentVolumeClaim], users: Sequence[str]) -> Finding:
     claim, volume = facts.obj, facts.volumes.get(facts.obj.metadata.name)
     node = volume.metadata.annotations.get(DATA_MISSING) if volume is not None else None
+    details, advice = restore_advice(facts, [claim.metadata.name], "if the data is lost for good")
     if not node:
         return Finding(
             f"the volume {claim.spec.volume_name} no longer exists",
-            (),
-            ("the data is no longer available to the cluster",),
+            details,
+            ("the data is no longer available to the cluster", *advice),
         )
     objects = " ".join((f"pvc/{claim.metadata.name}", *(f"pod/{name}" for name in users)))
     return Finding(
         f"node {node} does not have the data of volume {claim.spec.volume_name}",
-        ("the cluster was restored from a backup without volume data, or the node has a new disk",),
+        ("the cluster was restored from a backup without volume data, or the node has a new disk", *details),
         (
             f"if the old disk of {node} exists, put it back; the claim is then bound again",
-            "with a backup of the addon backup: delete the claim, and run steer create restore --from BACKUP "
-            f"-n {claim.metadata.namespace} --claim {claim.metadata.name}",
+            *advice,
             f"for an empty volume: steer delete {objects} -n {claim.metadata.namespace}; then create it again",
         ),
     )

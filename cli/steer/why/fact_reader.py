@@ -17,10 +17,12 @@ from steersman.rules.conditions import is_ready, is_terminating
 from steersman.rules.services.endpoints import takes_requests
 from steersman.rules.volumes.persistent_volumes import claims_in
 
+from steer.backups.saved_claims import read_backups
 from steer.why.deleted_pod import diagnose_deleted_pod
 from steer.why.facts import Explanation, Facts, moment_of
 from steer.why.gateway import GROUP as GATEWAYS
 from steer.why.kube_api_state import is_kube_api_enabled
+from steer.why.lost_nodes import is_stranded
 from steer.why.registry import WORKLOADS
 
 if TYPE_CHECKING:
@@ -88,11 +90,20 @@ async def gather(api: Api, kind: kinds.Kind, obj: Any, now: datetime, scheduler:
         facts = replace(facts, missing=missing_gateways, unavailable=there)
     if kind.kind in ("Pod", "Job", *WORKLOADS):
         facts = replace(facts, lacks_kube_api=await is_kube_api_enabled(api) is False)
-    is_lost_claim = kind.kind == "PersistentVolumeClaim" and obj.status.phase == "Lost"
-    if is_lost_claim or not all(is_ready(node) and not node.spec.unschedulable for node in facts.nodes):
+    # The node of a volume may have been deleted, and then all nodes are ready.
+    waits = any(not pod.spec.node_name and claims_in(pod) for pod in ([obj] if kind.kind == "Pod" else facts.pods))
+    if (
+        kind.kind == "PersistentVolumeClaim"
+        or waits
+        or not all(is_ready(node) and not node.spec.unschedulable for node in facts.nodes)
+    ):
         volumes = await _or_nothing(api.persistentvolumes.list())
         bound = {each.spec.claim_ref.name: each for each in volumes if _is_bound_in(each, namespace)}
         facts = replace(facts, volumes=bound)
+        is_lost_claim = kind.kind == "PersistentVolumeClaim" and obj.status.phase == "Lost"
+        if is_lost_claim or any(is_stranded(each, facts.nodes) for each in bound.values()):
+            with suppress(errors.Forbidden):
+                facts = replace(facts, backups=await read_backups(api, namespace))
     return replace(facts, unreadable=tuple(reader.unreadable), blocked=await _blocked(api, kind, obj))
 
 

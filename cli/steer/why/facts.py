@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from steersman.messages.types import Object, Time
     from steersman.storage.v1 import StorageClass
 
+    from steer.backups.saved_claims import SavedClaims
+
 EPOCH = datetime.fromtimestamp(0, UTC)
 
 
@@ -98,6 +100,7 @@ class Facts(Generic[T_co]):
         blocked: the reason why any change of the object is rejected; empty: changes are possible.
         volumes: the volumes of the claims that it or its pods use, by name of the claim, while a node is not ready.
         lacks_kube_api: the addon kube-api is known to be off.
+        backups: the backups of its namespace, the newest first, while a volume is out of reach; None: unknown.
     """
 
     obj: T_co
@@ -120,6 +123,7 @@ class Facts(Generic[T_co]):
     blocked: str = ""
     volumes: Mapping[str, PersistentVolume] = field(default_factory=dict)
     lacks_kube_api: bool = False
+    backups: Sequence[SavedClaims] | None = None
 
 
 def ago(moment: Time, now: datetime) -> str:

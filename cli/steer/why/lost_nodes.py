@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from steersman.core.v1 import Node, Pod
+from steersman.core.v1 import Node, PersistentVolume, Pod
 from steersman.rules.conditions import condition, is_ready
 from steersman.rules.nodes import failover
 from steersman.rules.owners import controller_of
@@ -20,20 +20,42 @@ if TYPE_CHECKING:
 _REPLACED_EARLY = ("ReplicaSet", "ReplicationController")
 
 
+def is_stranded(volume: PersistentVolume, nodes: Sequence[Node]) -> bool:
+    """Return whether no ready node can use a volume; False if the nodes are not known."""
+    return (
+        bool(nodes) and volume.spec.HasField("node_affinity") and not any(map(is_ready, nodes_of_volume(volume, nodes)))
+    )
+
+
 def stranded_volumes(facts: Facts[Object], claims: Iterable[str]) -> Iterator[Finding]:
-    """Yield the claims whose volumes can be used only on nodes that are not ready."""
-    for claim in claims:
-        volume = facts.volumes.get(claim)
-        if volume is None or not volume.spec.HasField("node_affinity"):
-            continue
-        nodes = nodes_of_volume(volume, facts.nodes)
-        if nodes and not any(map(is_ready, nodes)):
+    """Yield the claims whose volumes can be used only on nodes that are not ready, or were deleted."""
+    stranded = {name for name, volume in facts.volumes.items() if is_stranded(volume, facts.nodes)}
+    names = [each for each in claims if each in stranded]
+    # A pod needs all its volumes on one node, so they are restored together.
+    neighbours = (pod for pod in facts.pods if pod.metadata.namespace == facts.obj.metadata.namespace)
+    together = {*names, *(it for pod in neighbours if {*names} & {*claims_in(pod)} for it in claims_in(pod))} & stranded
+    for claim in names:
+        volume = facts.volumes[claim]
+        details, advice = restore_advice(facts, sorted(together), "if the node is lost for good")
+        if nodes := nodes_of_volume(volume, facts.nodes):
             name = nodes[0].metadata.name
+            start = f"start node {name} (local cluster: steer node start {name}); the pods of the claim continue there"
             yield Finding(
-                f"the data of claim {claim} is on node {name}, which is {_state(nodes[0])}",
-                (),
-                (f"start node {name} (local cluster: steer node start {name}); the pods of the claim continue there",),
+                f"the data of claim {claim} is on node {name}, which is {_state(nodes[0])}", details, (start, *advice)
             )
+        elif name := volume_moves.node_of(volume):
+            yield Finding(f"the data of claim {claim} is on node {name}, which was deleted", details, advice)
+
+
+def restore_advice(facts: Facts[Object], claims: Sequence[str], case: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the details about the newest backup of some claims, and the command that restores it in some case."""
+    rest = f"-n {facts.obj.metadata.namespace} --claim {','.join(claims)} --in-place"
+    newest = next((each for each in facts.backups or () if each.claims.issuperset(claims)), None)
+    if newest is None:
+        details = () if facts.backups is None else ("no Backup in this cluster has its data",)
+        return details, (f"{case}, and you have a backup: steer create restore --from BACKUP {rest}",)
+    command = f"steer create restore --from {newest.backup} --repository {newest.repository} {rest}"
+    return (f"its newest backup is {newest.backup}, {newest.age(facts.now)} old",), (f"{case}: {command}",)
 
 
 def pinned_volumes(facts: Facts[Pod]) -> Iterator[Finding]:

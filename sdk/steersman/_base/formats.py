@@ -75,6 +75,7 @@ class Format:
 
 
 BACKUP = Format("backup", 1)
+BACKUP_REPOSITORY = Format("backup repository", 2)
 CHART_RELEASE = Format("chart release", 1)
 CHECKPOINTS = Format("checkpoints", 1)
 CLIENT_CONFIGURATION = Format("client configuration", 1)

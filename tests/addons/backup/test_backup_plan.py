@@ -2,14 +2,30 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
-from steersman.core.v1 import Node, PersistentVolume, PersistentVolumeClaim, Pod
+from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim, Pod
 from steersman.messages import codec
+from steersman.meta.v1 import ObjectMeta
 
-from addons.backup import plan
-from addons.backup.model import COMMAND_ANNOTATION, EXCLUDE_LABEL, OWNER_LABEL, StepFailed
+from addons.backup.model import (
+    COMMAND_ANNOTATION,
+    EXCLUDE_LABEL,
+    OWNER_LABEL,
+    Claim,
+    CustomObject,
+    ItemPhase,
+    Objects,
+    Phase,
+    RestoreSpec,
+    RunStatus,
+    StepFailed,
+)
+from addons.backup.plain_data import decode
+from addons.backup.plan import backup, retention, sources
+from addons.backup.plan import claims as plan
 
 
 def claim(name: str, phase: str = "Bound", mode: str = "Filesystem", **metadata: Any) -> PersistentVolumeClaim:
@@ -27,7 +43,7 @@ def pod(*claims: str, namespace: str = "shop") -> Pod:
 
 
 def entry(name: str, phase: str = "Completed") -> Any:
-    return {"namespace": "shop", "name": name, "group": 1, "phase": phase, "message": "why"}
+    return Claim("shop", name, 1, ItemPhase(phase), "why", size="1Gi")
 
 
 @pytest.mark.parametrize(
@@ -40,7 +56,7 @@ def entry(name: str, phase: str = "Completed") -> Any:
     ],
 )
 def test_claims_that_pods_connect_form_one_group(pods: list[Pod], groups: list[int]) -> None:
-    assert [each["group"] for each in plan.claims_to_back_up(map(claim, "abcd"), pods)] == groups
+    assert [each.group for each in plan.claims_to_back_up(map(claim, "abcd"), pods)] == groups
 
 
 @pytest.mark.parametrize(
@@ -48,7 +64,10 @@ def test_claims_that_pods_connect_form_one_group(pods: list[Pod], groups: list[i
     [
         (claim("a"), ["Pending"]),
         (claim("a", "Pending"), ["Skipped"]),
-        (claim("a", ownerReferences=[{"kind": "Pod"}]), ["Skipped"]),
+        (claim("web-a", ownerReferences=[{"kind": "Pod", "name": "web"}]), ["Skipped"]),
+        (claim("a", ownerReferences=[{"kind": "Pod", "name": "web"}]), ["Pending"]),
+        (claim("a", deletionTimestamp="2026-05-01T00:00:00Z"), ["Pending"]),
+        (claim("a", "Pending", annotations={"steersman.io/undo-of": "1"}), ["Failed"]),
         (claim("a", "Lost"), ["Failed"]),
         (claim("a", mode="Block"), ["Pending"]),
         (claim("a", labels={EXCLUDE_LABEL: "true"}), ["Skipped"]),
@@ -57,7 +76,7 @@ def test_claims_that_pods_connect_form_one_group(pods: list[Pod], groups: list[i
     ],
 )
 def test_data_that_cannot_be_saved_is_a_failure(given: PersistentVolumeClaim, phases: list[str]) -> None:
-    assert [each["phase"] for each in plan.claims_to_back_up([given], [])] == phases
+    assert [each.phase for each in plan.claims_to_back_up([given], [])] == phases
 
 
 @pytest.mark.parametrize(
@@ -74,7 +93,12 @@ def test_data_that_cannot_be_saved_is_a_failure(given: PersistentVolumeClaim, ph
     ],
 )
 def test_a_run_is_completed_only_without_failures(phases: str, objects: Any, result: tuple[str, str]) -> None:
-    assert plan.outcome([entry("a", phase) for phase in phases.split()], objects) == result
+    assert (
+        plan.outcome(
+            RunStatus(claims=tuple(entry("a", phase) for phase in phases.split()), objects=decode(Objects, objects))
+        )
+        == result
+    )
 
 
 @pytest.mark.parametrize(
@@ -90,7 +114,7 @@ def test_a_run_is_completed_only_without_failures(phases: str, objects: Any, res
 )
 def test_live_files_are_read_only_where_a_second_mount_is_safe(spec: Any, result: str) -> None:
     try:
-        found = plan.method_for(entry("a"), codec.decode(PersistentVolume, {"spec": spec}), {"local.steersman"})
+        found = sources.method_for(entry("a"), codec.decode(PersistentVolume, {"spec": spec}), {"local.steersman"})
     except StepFailed as error:
         found = str(error)
     assert result in found
@@ -99,18 +123,15 @@ def test_live_files_are_read_only_where_a_second_mount_is_safe(spec: Any, result
 @pytest.mark.parametrize("text", ["sync", "[]", '"sync"', "[1]", "[" * 100_000], ids=range(5))
 def test_an_invalid_command_is_refused_with_an_example(text: str) -> None:
     with pytest.raises(StepFailed, match=r"expected e\.g\."):
-        plan.command_of(Pod(metadata={"annotations": {COMMAND_ANNOTATION: text}}))
-
-
-@pytest.mark.parametrize(("phase", "other"), [("Running", "b"), ("Deleting", "b"), ("Pending", ""), ("Failed", "")])
-def test_one_backup_writes_to_a_repository_at_a_time(phase: str, other: str) -> None:
-    assert plan.blocker("a", [("a", "Pending"), ("b", phase)]) == other
+        backup.command_of(Pod(metadata={"annotations": {COMMAND_ANNOTATION: text}}))
 
 
 @pytest.mark.parametrize(
     ("spec", "message"),
     [
         ({"namespace": "shoq"}, "nothing to restore in the namespace shoq; it has shop"),
+        ({"sizes": {"x": "2Gi"}}, "has no claim x"),
+        ({"sizes": {"shop/a": "1Mi"}}, "volumes do not shrink"),
         ({"claims": [{"name": "c"}]}, "the backup of shop/c failed"),
         ({"claims": [{"name": "x"}]}, "no claim shop/x; it has a, b, c"),
         ({"claims": [{"name": "a", "target": "b"}, {"name": "b"}]}, "2 claims have the target b"),
@@ -119,27 +140,41 @@ def test_one_backup_writes_to_a_repository_at_a_time(phase: str, other: str) -> 
 def test_a_restore_that_would_be_incomplete_is_refused(spec: Any, message: str) -> None:
     wanted: Any = {"namespace": "shop", **spec}
     with pytest.raises(StepFailed, match=message):
-        plan.claims_to_restore(wanted, [entry("a"), entry("b"), entry("c", "Failed")])
+        plan.claims_to_restore(decode(RestoreSpec, wanted), [entry("a"), entry("b"), entry("c", "Failed")])
 
 
 def test_a_claim_whose_backup_failed_does_not_stop_the_restore_of_the_others() -> None:
     spec: Any = {}
-    found = plan.claims_to_restore(spec, [entry("a"), entry("b", "Failed"), entry("c", "Skipped")])
-    assert [(each["name"], each["phase"]) for each in found] == [("a", "Pending"), ("b", "Failed")]
+    found = plan.claims_to_restore(decode(RestoreSpec, spec), [entry("a"), entry("b", "Failed"), entry("c", "Skipped")])
+    assert [(each.name, each.phase) for each in found] == [("a", "Pending"), ("b", "Failed")]
 
 
-@pytest.mark.parametrize(("new", "chosen"), [("xyz", "xyz"), ("xy", "xyx"), ("bx", "xbb"), ("", "")])
-def test_the_volumes_of_different_nodes_stay_apart_where_they_can(new: str, chosen: str) -> None:
-    nodes = [Node(metadata={"name": name}) for name in new]
-    nodes.append(Node(metadata={"name": "a"}, spec={"taints": [{"key": "a", "effect": "NoSchedule"}]}))
-    found = plan.new_nodes("abc", nodes, {})
-    assert "".join(found[name] for name in sorted(found)) == chosen
+@pytest.mark.parametrize(
+    ("sizes", "required", "size"), [({}, 1, "1Gi"), ({}, 2**30 + 1, "1025Mi"), ({"a": "3Gi"}, 2**31, "3Gi")]
+)
+def test_a_volume_gets_the_room_that_its_data_or_the_user_asks_for(sizes, required, size):
+    assert (
+        plan.claims_to_restore(RestoreSpec(sizes=sizes), [replace(entry("a"), required_bytes=required)])[0].size == size
+    )
+
+
+def test_a_shared_claim_does_not_join_the_claims_of_different_nodes():
+    claims = list(map(claim, "abc"))
+    claims[2].spec.access_modes.append("ReadWriteMany")
+    assert [each.group for each in plan.claims_to_back_up(claims, [pod("a", "c"), pod("b", "c")])] == [1, 2, 3]
+
+
+def expired(statuses, keep):
+    backups = [
+        CustomObject("Backup", ObjectMeta(name=name), None, it) for name, it in zip("abcd", statuses, strict=False)
+    ]
+    return "".join(each.metadata.name for each in retention.expired(backups, keep))
 
 
 def test_a_restore_gives_claims_another_name_and_class() -> None:
     spec: Any = {"namespace": "shop", "claims": [{"name": "a", "target": "z"}], "storageClassName": "fast"}
-    [found] = plan.claims_to_restore(spec, [entry("a"), entry("b")])
-    assert (found["name"], found["target"], found["storageClassName"]) == ("a", "z", "fast")
+    [found] = plan.claims_to_restore(decode(RestoreSpec, spec), [entry("a"), entry("b")])
+    assert (found.name, found.target, found.storage_class_name) == ("a", "z", "fast")
 
 
 @pytest.mark.parametrize(
@@ -152,7 +187,7 @@ def test_a_restore_gives_claims_another_name_and_class() -> None:
     ],
 )
 def test_only_a_newer_backup_of_the_same_outcome_expires_one(phases: str, keep: int | None, names: str) -> None:
-    assert plan.expired(list(zip("abcd", phases.split(), strict=False)), keep) == list(names)
+    assert expired([RunStatus(Phase(each)) for each in phases.split()], keep) == names
 
 
 @pytest.mark.parametrize(
@@ -160,5 +195,5 @@ def test_only_a_newer_backup_of_the_same_outcome_expires_one(phases: str, keep: 
     [("Completed Completed Failed Failed", "b"), ("Completed Failed Completed", ""), ("Failed", "")],
 )
 def test_the_last_copy_of_a_claim_that_fails_is_kept(phases: str, names: str) -> None:
-    backups = [(name, [entry("data", phase)]) for name, phase in zip("abcd", phases.split(), strict=False)]
-    assert plan.last_copies(backups) == set(names)
+    statuses = [RunStatus(Phase.PARTIALLY_FAILED, claims=(entry("data", phase),)) for phase in phases.split()]
+    assert set("abcd"[: len(statuses) - 1]) - set(expired(statuses, 1)) == set(names)

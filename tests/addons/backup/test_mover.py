@@ -12,9 +12,11 @@ from typing import Any
 
 import pytest
 
-from addons.backup.model import MoverPaths, MoverResult
+from addons.backup.model import MoverPaths
 from addons.backup.mover.restic import Restic
 from addons.backup.mover.tasks import perform
+from addons.backup.plain_data import decode, encode
+from addons.backup.protocol import VERSION, Task
 from tests.support.eventually import eventually_sync
 from tests.support.free_port import free_port
 
@@ -31,10 +33,12 @@ def paths(tmp_path: Path) -> MoverPaths:
     return made
 
 
-def move(paths: MoverPaths, action: str, **fields: Any) -> MoverResult:
+def move(paths: MoverPaths, action: str, show=print, **fields: Any) -> Any:
     repository = {"secretName": "restic", "directory": "/mnt/backups"}
-    task: Any = {"action": action, "repository": repository, "backup": "monday", "uid": "1", **fields}
-    return perform({**task, "restore": {"backup": "monday"}} if action == "read-index" else task, paths)
+    task = {"action": action, "version": VERSION, "repository": repository, "backup": "monday", "uid": "1", **fields}
+    result = encode(perform(decode(Task, task), paths, show))
+    assert result.pop("version") == VERSION
+    return result
 
 
 def init(paths: MoverPaths, repository: Any = None) -> None:
@@ -73,19 +77,19 @@ def test_another_repository_and_a_wrong_password_are_refused_before_any_write(pa
 def test_a_backup_that_builds_on_damaged_data_fails(paths: MoverPaths) -> None:
     (paths.volumes / "shop" / "data" / "big").write_bytes(Path("/bin/sh").read_bytes())
     init(paths)
-    assert "error" not in move(paths, "backup", claims=[CLAIM])
+    assert move(paths, "backup", claims=[CLAIM])["claims"][0]["phase"] == "Completed"
     pack, content = max(files(paths.repository / "data").items(), key=lambda each: len(each[1]))
     pack.chmod(0o600)
     pack.write_bytes(bytes(100) + content[100:])
-    assert "cannot be read back" in move(paths, "backup", claims=[CLAIM])["error"]
+    assert "cannot be read back" in move(paths, "backup", claims=[CLAIM])["claims"][0]["message"]
 
 
 @pytest.mark.slow
-def test_a_backup_reports_its_bytes(paths: MoverPaths) -> None:
+def test_a_backup_reports_its_bytes_and_goes_on_after_a_bad_claim(paths: MoverPaths) -> None:
     init(paths)
     shown: list[str] = []
-    task: Any = {"action": "backup", "repository": {"secretName": "a"}, "backup": "a", "uid": "1", "claims": [CLAIM]}
-    assert perform(task, paths, shown.append)["claims"][0]["bytes"] == len("committed")
+    missing, saved = move(paths, "backup", shown.append, claims=[{**CLAIM, "name": "missing"}, CLAIM])["claims"]
+    assert (missing["phase"], saved["phase"], saved["bytes"]) == ("Failed", "Completed", len("committed"))
     assert any(re.fullmatch(r"reading back shop/data: \dB of 9B", each) for each in shown), shown
 
 
@@ -96,10 +100,10 @@ def check_round_trip(paths: MoverPaths, **fields: Any) -> None:
     assert "has no backup monday" in move(paths, "read-index", **fields)["error"]
     assert move(paths, "write-index", claims=saved, **fields) == {}
     assert move(paths, "read-index", **fields) == {"claims": saved}
-    assert "is not empty" in move(paths, "restore", claims=saved, **fields)["error"]
+    assert "is not empty" in move(paths, "restore", claims=saved, **fields)["claims"][0]["message"]
     shutil.rmtree(data)
     data.mkdir()
-    assert move(paths, "restore", claims=saved, **fields) == {}
+    assert move(paths, "restore", claims=saved, **fields)["claims"][0]["phase"] == "Staged"
     assert files(data) == {data / "rows": b"committed"}
     assert move(paths, "forget", **fields) == {}
     assert not files(paths.repository / "data")

@@ -2,26 +2,36 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
-import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
 import yaml
-from steersman import kinds, testing
+from steersman import kinds
 from steersman.client import Api
-from steersman.custom_resources import discovery
 from steersman.messages import codec
 from steersman.testing import run_virtual
 
-from addons.backup.model import EXCLUDE_LABEL, Objects
+from addons.backup.model import EXCLUDE_LABEL
 from addons.backup.mover import objects, selection
 from tests.support.eventually import eventually
+from tests.support.saved_objects import (
+    CLAIM,
+    TILLS,
+    apply,
+    control_plane,
+    failures,
+    manifest,
+    restore,
+    save,
+    volume,
+    workload,
+)
 
 POD = "{containers: [{name: main, image: web}]}"
-WITH_DATA = "{containers: [{name: main, image: web}], volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]}"
 TEMPLATE = "selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: SPEC}"
 RBAC = "apiVersion: rbac.authorization.k8s.io/v1"
 SHOP = f"""
@@ -68,32 +78,13 @@ SHOP = f"""
   spec: {{suspend: true, template: {{spec: {{restartPolicy: Never, containers: [{{name: main, image: web}}]}}}}}}
 - {{apiVersion: example.com/v1, kind: Till, metadata: {{name: front}}, spec: {{}}}}
 """
-SPEC: Any = {"repository": "main", "backup": "monday"}
 
 
 @asynccontextmanager
 async def cluster() -> AsyncIterator[Api]:
-    before = set(kinds.custom())
-    try:
-        async with testing.control_plane("apiserver", "controllers", seed=1) as plane:
-            yield plane.api
-    finally:
-        for kind in set(kinds.custom()) - before:
-            kinds.remove(kind)
-
-
-async def apply(api: Api, data: Any) -> Any:
-    if data["kind"] == "Till":
-        await eventually(lambda: discovery.load(api), 60)
-    kind = kinds.by_api(data["apiVersion"], data["kind"])
-    if kind.namespaced:
-        data["metadata"].setdefault("namespace", "shop")
-    return await api.resource(kind).apply(data, field_manager="steer")
-
-
-async def restore(api: Api, saved: list[Any], **spec: Any) -> Objects:
-    restorer = objects.ObjectRestorer(api, SPEC | spec, "1234", lambda _: None)
-    return await restorer.restore(selection.to_restore(saved, SPEC | spec))
+    async with control_plane() as plane:
+        await plane.node("old")
+        yield plane.api
 
 
 def names(saved: list[Any], namespace: str | None) -> list[str]:
@@ -106,15 +97,12 @@ def names(saved: list[Any], namespace: str | None) -> list[str]:
 def saved() -> list[Any]:
     async def main() -> list[Any]:
         async with cluster() as api:
-            await api.nodes.apply({"metadata": {"name": "old"}}, field_manager="steer")
             *_, till = [await apply(api, each) for each in yaml.safe_load(SHOP)]
             owner = {"apiVersion": "example.com/v1", "kind": "Till", "name": "front", "uid": till.metadata.uid}
             await api.secrets.patch("password", {"metadata": {"ownerReferences": [owner]}}, namespace="shop")
             await eventually(lambda: api.pods.list(label_selector="a=b"), 60)
             await eventually(lambda: api.serviceaccounts.list(namespace="kube-system"), 60)
-            file = io.BytesIO()
-            await objects.save(api, (), file)
-            return [json.loads(line) for line in file.getvalue().splitlines()]
+            return await save(api)
 
     return run_virtual(main())
 
@@ -126,6 +114,7 @@ def test_a_backup_has_what_users_made_and_nothing_that_the_cluster_makes(saved: 
         "Pod/single",
         "RoleBinding/viewer",
         "Secret/password",
+        "Secret/token",
         "Service/web",
         "ServiceAccount/default",
         "Till/front",
@@ -149,19 +138,21 @@ def test_another_cluster_gets_the_objects_without_the_values_that_the_old_one_as
             taken = {"type": "NodePort", "clusterIP": old["clusterIP"], "ports": ports}
             await api.services.apply({"metadata": {"name": "taken"}, "spec": taken}, field_manager="steer")
             result = await restore(api, saved)
-            assert (result["restored"], result["notRestored"]) == (len(saved), [])
+            assert (result.restored, result.not_restored) == (len(saved), ())
             assert (await api.services.get("web", namespace="shop")).spec.ports[0].node_port == 30080
-            assert (await api.pods.get("single", namespace="shop")).spec.node_name == ""
+            assert (await api.pods.get("single", namespace="shop")).spec.node_name == "old"
             till = await api.resource("tills").get("front", namespace="shop")
             [owner] = (await api.secrets.get("password", namespace="shop")).metadata.owner_references
             assert owner.uid == till.metadata.uid
             assert (await api.serviceaccounts.get("default", namespace="shop")).image_pull_secrets
+            assert await restore(api, saved) == result
             # Its author can change an object without a conflict.
             [changed] = (
                 it for it in yaml.safe_load(SHOP.replace("image: web", "image: v2")) if it["kind"] == "Deployment"
             )
             await apply(api, changed)
-            assert await restore(api, saved) == result
+            [message] = failures(await restore(api, saved)).values()
+            assert message.endswith("differs in spec.template.spec.containers[0].image")
             assert (await api.deployments.get("web", namespace="shop")).spec.template.spec.containers[0].image == "v2"
 
     run_virtual(main())
@@ -174,8 +165,11 @@ def test_a_namespace_comes_back_under_another_name_and_existing_objects_stay(sav
             mine = await apply(
                 api, {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "password", "namespace": "copy"}}
             )
-            result = await restore(api, saved, namespace="shop", targetNamespace="copy")
-            assert [each["object"] for each in result["notRestored"]] == ["Namespace copy", "Secret copy/password"]
+            result = await restore(api, saved, namespace="shop", target_namespace="copy")
+            assert {name: text.partition("differs in ")[2] for name, text in failures(result).items()} == {
+                "Namespace copy": "metadata.labels.team",
+                "Secret copy/password": "data.a",
+            }
             assert await api.secrets.get("password", namespace="copy") == mine
             assert (await api.rolebindings.get("viewer", namespace="copy")).subjects[0].namespace == "copy"
             assert {"high", "unused"} & {each.metadata.name for each in await api.priorityclasses.list()} == {"high"}
@@ -185,28 +179,106 @@ def test_a_namespace_comes_back_under_another_name_and_existing_objects_stay(sav
     run_virtual(main())
 
 
-def test_a_workload_is_held_back_without_the_data_of_its_claim() -> None:
-    def saved(kind: str, name: str, fields: str) -> Any:
-        version = "v1" if kind in ("PersistentVolumeClaim", "ConfigMap") else "apps/v1"
-        metadata = {"name": name, "namespace": "default", "uid": name}
-        return {"apiVersion": version, "kind": kind, "metadata": metadata, **yaml.safe_load(f"{{{fields}}}")}
+def after_restore(manifests, check, *services, prepare=()):
+    """Save the namespace shop with some objects, restore all in another cluster, and check that."""
 
-    spec = "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}"
-    templates = f"volumeClaimTemplates: [{{metadata: {{name: disk}}, {spec}}}]"
-    given = [
-        saved("Deployment", "web", f"spec: {{{TEMPLATE.replace('SPEC', WITH_DATA)}}}"),
-        saved("StatefulSet", "db", f"spec: {{{TEMPLATE.replace('SPEC', POD)}, {templates}}}"),
-        saved("StatefulSet", "new", f"spec: {{{TEMPLATE.replace('SPEC', POD)}, {templates}}}"),
-        *(saved("PersistentVolumeClaim", name, f"{spec}, status: {{phase: Bound}}") for name in ("data", "disk-db-0")),
-        saved("PersistentVolumeClaim", "disk-new-0", f"{spec}, status: {{phase: Pending}}"),
-        saved("ConfigMap", "Invalid", ""),
+    async def main():
+        async with control_plane() as plane:
+            for each in (manifest("Namespace", "shop"), *manifests):
+                await apply(plane.api, each)
+            await asyncio.sleep(5)
+            saved = await save(plane.api)
+        async with control_plane(*services) as plane:
+            await plane.node("new")
+            for each in prepare:
+                await apply(plane.api, each)
+            result = await restore(plane.api, saved)
+            await asyncio.sleep(15)
+            await check(plane.api, failures(result))
+
+    run_virtual(main())
+
+
+def test_a_workload_is_held_back_without_the_data_of_its_claim():
+    templates = f"volumeClaimTemplates: [{{metadata: {{name: disk}}, spec: {{{CLAIM}}}}}]"
+    manifests = [
+        *map(volume, ("data", "disk-db-0")),
+        manifest("PersistentVolumeClaim", "data", f"spec: {{{CLAIM}}}"),
+        workload("Deployment", "web", pod="volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]"),
+        *(workload("StatefulSet", name, templates) for name in ("db", "new")),
+        yaml.safe_load(TILLS),
+        manifest("Till", "operated"),
     ]
 
-    async def main() -> None:
+    async def check(api, failed):
+        assert {name.rpartition("/")[2] for name in failed} == {"data", "disk-db-0", "operated", "db", "web"}
+        assert [each.metadata.name for each in await api.pods.list()] == ["new-0"]
+
+    after_restore(manifests, check)
+
+
+def test_quotas_limits_and_webhooks_come_after_older_data_and_before_pods():
+    hook = """webhooks: [{name: a.example.com, sideEffects: None, admissionReviewVersions: [v1],
+        clientConfig: {service: {namespace: shop, name: server}}}]"""
+    manifests = [
+        manifest("ConfigMap", "older"),
+        manifest("ResourceQuota", "few", "spec: {hard: {pods: '2', configmaps: '0'}}"),
+        manifest("LimitRange", "small", "spec: {limits: [{type: Container, default: {cpu: 10m}}]}"),
+        manifest("Service", "server", "spec: {selector: {app: server}, ports: [{port: 443}]}"),
+        manifest("MutatingWebhookConfiguration", "injector", hook),
+        workload("Deployment", "server"),
+        workload("Deployment", "app", "replicas: 3"),
+    ]
+
+    async def check(api, failed):
+        assert failed == {}
+        app, server = await api.pods.list()
+        assert app.spec.containers[0].resources.limits["cpu"].value == "10m"
+        ordered = (server, await api.mutatingwebhookconfigurations.get("injector"), app)
+        versions = [int(each.metadata.resource_version) for each in ordered]
+        assert versions == sorted(versions)
+
+    async def check_without_scheduler(_api, failed):
+        assert "shop/server has no ready pod" in failed["MutatingWebhookConfiguration injector"]
+
+    after_restore(manifests, check, "scheduler")
+    after_restore(manifests, check_without_scheduler)
+
+
+def test_a_written_value_that_cannot_stay_is_named():
+    fixed = "spec: {clusterIP: 10.96.0.78, ports: [{port: 80}]}"
+    pod = "spec: {nodeName: old, containers: [{name: main, image: web}]}"
+
+    async def check(api, failed):
+        assert set(failed) == {"Service shop/web", "Pod shop/pinned"}
+        assert "differs in spec.clusterIP" in failed["Service shop/web"]
+        assert "old" in failed["Pod shop/pinned"]
+
+    taken = manifest("Service", "taken", fixed, namespace="default")
+    after_restore([manifest("Service", "web", fixed), manifest("Pod", "pinned", pod)], check, prepare=[taken])
+
+
+def test_labels_of_the_namespace_default_finalizers_and_data_sources_come_back():
+    source = "dataSource: {kind: PersistentVolumeClaim, name: other}"
+    manifests = [
+        manifest("Namespace", "default", labels={"team": "a"}),
+        manifest("PersistentVolumeClaim", "copy", f"spec: {{{CLAIM}, {source}}}", finalizers=["example.com/keep"]),
+    ]
+
+    async def check(api, failed):
+        claim = await api.persistentvolumeclaims.get("copy", namespace="shop")
+        assert (failed, claim.spec.data_source.name, claim.metadata.finalizers[0]) == ({}, "other", "example.com/keep")
+        assert (await api.namespaces.get("default")).metadata.labels["team"] == "a"
+
+    after_restore(manifests, check)
+
+
+def test_a_kind_that_cannot_be_read_is_named_and_the_others_are_saved():
+    async def main():
         async with cluster() as api:
-            result = await restore(api, given)
-            failed = [each["object"].rpartition("/")[2] for each in result["notRestored"]]
-            assert (failed, result["restored"]) == (["Invalid", "data", "disk-db-0", "db", "web"], 2)
+            await apply(api, yaml.safe_load(TILLS.replace("served: true", "served: false")))
+            result, _ = await objects.save(api, (), io.BytesIO())
+            assert ([each.object for each in result.not_saved], result.saved > 0) == (["tills.example.com"], True)
 
     run_virtual(main())
 

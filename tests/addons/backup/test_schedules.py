@@ -12,9 +12,11 @@ from steersman.clock import current_clock
 from steersman.controller.informer import Key
 from steersman.custom_resources import discovery
 from steersman.messages import codec
+from steersman.meta.v1 import ObjectMeta
 from steersman.testing import run_virtual
 
 from addons.backup.custom_objects import CustomClients
+from addons.backup.model import Phase, RunStatus
 from addons.backup.schedules import ScheduleController
 from host.addons import backup
 
@@ -30,17 +32,18 @@ class Nightly:
         await current_clock().sleep(after_s)
         await ScheduleController(self.clients, current_clock()).reconcile(Key("", "nightly"))
         found = await self.clients.backups.list()
-        return {each.metadata.name.removeprefix("nightly-202605"): each.status.get("phase", "") for each in found}
+        return {each.metadata.name.removeprefix("nightly-202605"): each.status.phase for each in found}
 
     async def end(self, day: str, phase: str) -> None:
         found = await self.clients.backups.find(f"nightly-202605{day}")
         assert found is not None
-        found.status = {"phase": phase, "completionTime": "2026-05-01T03:01:00Z", "message": "why"}
-        await self.clients.backups.write_status(found)
+        await self.clients.backups.write_status(
+            found, RunStatus(Phase(phase), "why", completion_time=current_clock().now())
+        )
 
     async def message(self) -> str:
         [found] = await self.clients.schedules.list()
-        return found.status.get("message", "")
+        return found.status.message
 
 
 @asynccontextmanager
@@ -52,7 +55,7 @@ async def nightly(**spec: Any) -> AsyncIterator[Nightly]:
         try:
             clients = CustomClients(plane.api, {each.kind: each for each in found})
             wanted: Any = {"repository": "main", "schedule": "0 3 * * *", **spec}
-            await clients.schedules.create("nightly", {}, wanted)
+            await clients.schedules.create(ObjectMeta(name="nightly"), wanted)
             yield Nightly(clients)
         finally:
             for kind in found:

@@ -80,7 +80,7 @@ def around_backup(tmp_path: Path, data: Path, monkeypatch: pytest.MonkeyPatch) -
         real = shutil.which("restic")
         (tmp_path / "restic").write_text(
             f'#!/bin/sh\n[ "$4" = backup ] && mkdir "$0.ran" 2>/dev/null || exec {real} "$@"\n'
-            f'(cd {data} || exit; {before}) >/dev/null\n'
+            f"(cd {data} || exit; {before}) >/dev/null\n"
             f'{real} "$@"; code=$?; (cd {data} || exit; {after}); exit $code\n'
         )
         (tmp_path / "restic").chmod(0o700)

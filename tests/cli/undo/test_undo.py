@@ -202,7 +202,7 @@ def test_a_run_that_stopped_is_continued(shop: Shop) -> None:
     assert "--skip-conflicts undoes the rest" in shop.run("undo", f"ns/{shop.name}", "--yes").err
     assert shop.get("cm/c") is None
     command = ("undo", str(deletion["number"]), "--yes", "--skip-conflicts")
-    assert "Stopped here" in shop.run(*command).err
+    assert "statefulsets.apps/db: it could start without the data" in shop.run(*command).err
     # It would have made an empty claim.
     assert shop.get("sts/db") is None
     shop.steer("delete", "quota/q")

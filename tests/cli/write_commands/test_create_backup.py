@@ -11,6 +11,7 @@ from steersman import kinds
 from steersman.client import Api
 from steersman.custom_resources import discovery
 from steersman.messages import codec
+from steersman.meta.v1 import ObjectMeta
 
 from addons.backup.custom_objects import CustomClients
 from host.addons import backup
@@ -29,7 +30,7 @@ async def clients(api: Api) -> AsyncIterator[CustomClients]:
 
     found = await eventually(served, 60)
     made = CustomClients(api, {each.kind: each for each in found})
-    await made.repositories.create("main", {}, {"secretName": "restic", "directory": "/mnt"})
+    await made.repositories.create(ObjectMeta(name="main"), {"secretName": "restic", "directory": "/mnt"})
     yield made
     for kind in list(kinds.custom()):
         kinds.remove(kind)
@@ -48,7 +49,7 @@ async def test_flags_become_the_spec_and_the_only_repository_is_the_default(
     restore = ("create", "restore", "--no-wait", "--from", "monday", "--claim", "data=copy")
     assert (await steer(*restore)).code == 2
     assert (await steer.json(*restore, "-n", "shop"))["spec"]["claims"] == [{"name": "data", "target": "copy"}]
-    await clients.repositories.create("second", {}, {"secretName": "restic", "directory": "/mnt"})
+    await clients.repositories.create(ObjectMeta(name="second"), {"secretName": "restic", "directory": "/mnt"})
     assert "choose a --repository among main, second" in (await steer("create", "backup")).err
 
 
@@ -64,8 +65,8 @@ async def test_only_a_completed_run_exits_with_0_and_the_report_names_what_is_mi
         name = phase.lower()
         command = asyncio.create_task(steer("create", "restore", name, "--from", "monday"))
         restore = await eventually(lambda name=name: clients.restores.find(name), 60)
-        restore.status = {"phase": phase, "message": "cause", "completionTime": "now", "objects": skipped}
-        await clients.restores.write_status(restore)
+        status = {"phase": phase, "message": "cause", "completionTime": "now", "objects": skipped}
+        await clients.restores.write_status(restore, status)
         done = await command
         assert done.code == code
         assert f"{phase}: objects: 3, claims: 0, data: 0B\n  skipped: Pod a: why\n  skipped: 1 more\n" in done.err

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ from pathlib import Path
 import pytest
 from steersman import quantity
 
-from tests.e2e.cluster import World, command_of, processes_of_pod, world
+from tests.e2e.cluster import World, command_of, cut_power, processes_of_pod, world
 from tests.faults.cluster import database
 from tests.host.computers import computers
 from tests.support.backups import (
@@ -127,6 +128,48 @@ def test_a_database_under_load_and_a_wiki_move_from_a_destroyed_lab_to_two_machi
         assert {each["metadata"]["name"] for each in saved if "namespace" in each["metadata"]} == {"default", "restic"}
 
 
+@pytest.mark.parametrize("cloud", ["--cloud", "--no-cloud"])
+def test_a_database_whose_node_dies_during_a_backup_answers_after_the_command_that_why_names(cloud, tmp_path):
+    """With a cloud provider the node is known to be off; without one it is only unreachable."""
+    with world(nodes=3) as made:
+        made.up("--nodes", "3", cloud)
+        start(made, tmp_path, nodes=3)
+        # The controller of backups dies with the database.
+        node = made.items("pods", "-n", "kube-system", "-l", "app=backup")[0]["spec"]["nodeName"]
+        victim, *others = sorted(made.lab.nodes, key=lambda each: each.name != node)
+        made.steer("cordon", *(each.name for each in others))
+        database.start_database(made)
+        made.steer("uncordon", *(each.name for each in others))
+        writer = Writer(made, partial(made.inside, others[0]))
+        eventually_sync(lambda: writer.ask("create table if not exists rows (number int)") is not None, WAIT_S)
+        with writer.busy():
+            eventually_sync(lambda: len(writer.committed) > 100, WAIT_S)
+            committed = set(writer.committed)
+            made.steer("create", "backup", "monday")
+            wait_for_cleanup(made)
+            apply(made, "Backup", "tuesday", repository="main")
+            mover = ("pods", "-A", "-l", "backup.steersman.io/step=group-1", "--field-selector=status.phase=Running")
+            eventually_sync(lambda: made.items(*mover), WAIT_S, 0.05)
+            cut_power(made, victim)
+        advice = eventually_sync(
+            lambda: re.search(
+                r"newest backup is monday, .*?: steer (create restore [^\n]*)", made.run("why", "pod/db-0").out, re.S
+            ),
+            WAIT_S,
+            1,
+        )
+        done = made.run(*advice[1].split(), "--yes", timeout_s=600)
+        print(advice.string, done.err)
+        assert done.code == 0
+        rows = eventually_sync(lambda: writer.ask("select number from rows"), WAIT_S).split()
+        assert committed <= set(map(int, rows))
+        print(f"{len(committed)} rows were committed before the backup, {len(rows)} are restored")
+        assert finished(made, "backup", "tuesday")["phase"] == "PartiallyFailed"
+        temporary = ("pods,pvc,volumesnapshots", "-A", "-l", "backup.steersman.io/owner")
+        eventually_sync(lambda: not made.items(*temporary), WAIT_S, 1)
+        made.steer("create", "backup", "wednesday")
+
+
 def kill_at(made: World, kind: str, name: str, step: str, victim: str) -> bool:
     """Kill the mover of a step while restic moves data, or the controller while that mover runs; False if too late."""
     selector = f"backup.steersman.io/owner={made.json(kind, name)['metadata']['uid']},backup.steersman.io/step={step}"
@@ -213,10 +256,9 @@ def test_a_full_repository_and_a_full_node_fail_a_run_that_can_be_repeated(tmp_p
         wait_for_cleanup(made)
 
         with full_pool(made):
-            assert run(made, "Backup", "no-copy", namespaces=["default"], timeoutSeconds=20)[0] == "PartiallyFailed"
-            assert run(made, "Restore", "no-volume", **restore_into("copy"), timeoutSeconds=20)[0] == "Failed"
-            for kind, name in (("backup", "no-copy"), ("restore", "no-volume")):
-                assert "not have enough free storage" in made.json(kind, name)["status"]["message"]
+            assert run(made, "Backup", "full-pool", namespaces=["default"]) == ("Completed", "")
+            phase, message = run(made, "Restore", "no-volume", **restore_into("copy"), timeoutSeconds=20)
+            assert (phase, "not have enough free storage" in message) == ("PartiallyFailed", True)
             assert shell(made, "db", LISTING) == listing
         made.steer("create", "backup")
         made.steer("create", "restore", "--from", "good", "-n", "default", "--to-namespace", "copy")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from steersman.core.v1 import PersistentVolumeClaim, Pod, PodSpec, Taint, Toleration
+from steersman.core.v1 import Node, PersistentVolumeClaim, Pod, PodSpec, Taint, Toleration
 from steersman.rules.conditions import condition
 from steersman.rules.nodes.heartbeats import is_fenced
 from steersman.rules.tolerations import toleration_s
@@ -33,6 +33,14 @@ IMMEDIATE_EVICTION = "steersman.io/immediate-eviction"
 
 SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 _UNREACHABLE_TAINT = Taint(key=UNREACHABLE, effect="NoExecute")
+
+
+def is_lost(node: Node | None) -> bool:
+    """Return whether a node is deleted, off or unreachable, so that it reports nothing about its pods."""
+    if node is None or any(taint.key == OUT_OF_SERVICE for taint in node.spec.taints):
+        return True
+    ready = condition(node, "Ready")
+    return ready is not None and ready.status == "Unknown"
 
 
 def default_toleration(key: str, seconds: int) -> Toleration:
