@@ -88,6 +88,8 @@ def published(driver: Driver, volume: str, capability: csi.VolumeCapability | No
         yield staged.target
     finally:
         staged.end()
+        # This also ends the mount in namespaces that copied ours, such as those of a lab that started meanwhile.
+        staged.staging.rmdir()
 
 
 @contextmanager
