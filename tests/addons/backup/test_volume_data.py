@@ -233,7 +233,7 @@ def test_holes_and_reserved_space_are_restored_durably_in_bounded_memory(
     with (data / "map").open("wb") as file:
         for offset in (*range(0, 8 * MIB, 4 * PAGE), size):
             os.pwrite(file.fileno(), b"x", offset)
-    volume = driver.create(f"holes-{size}", 4).volume_id
+    volume = driver.create(f"holes-{size}", 12).volume_id
     with published(driver, volume) as path:
         tracemalloc.start()
         try:
