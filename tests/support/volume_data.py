@@ -89,7 +89,8 @@ def published(driver: Driver, volume: str, capability: csi.VolumeCapability | No
     finally:
         staged.end()
         # This also ends the mount in namespaces that copied ours, such as those of a lab that started meanwhile.
-        staged.staging.rmdir()
+        if staged.staging.exists():
+            staged.staging.rmdir()
 
 
 @contextmanager
