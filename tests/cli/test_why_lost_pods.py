@@ -1,6 +1,7 @@
 """`steer why` and the warnings of labs, about deleted pods and the volumes of nodes that are off."""
 
 import asyncio
+import re
 from contextlib import asynccontextmanager
 
 from steer.why.fact_reader import explain_deleted_pod, gather
@@ -8,9 +9,12 @@ from steer.why.registry import diagnose
 from steersman import kinds, testing, until
 from steersman.clock import current_clock
 from steersman.core.v1 import PersistentVolume, PersistentVolumeClaim
+from steersman.custom_resources import discovery
+from steersman.messages import codec
 from steersman.rules.nodes.failover import OFF_TAINT
 from steersman.testing import run_virtual
 
+from host.addons import backup
 from lab import lost_pods
 from tests.apiserver.objects import deployment, pod
 from tests.support.eventually import eventually_sync
@@ -122,5 +126,23 @@ def test_a_volume_on_a_node_that_is_off_is_named_before_and_after():
             for kind, name in (("pod", waits.metadata.name), ("deployment", "db"), ("pvc", "data")):
                 said = await why(api, kind, name)
                 assert "the data of claim data is on node n1, which is off" in said and "steer node start n1" in said
+                assert "no Backup in this cluster has its data" in said
+
+            await api.customresourcedefinitions.apply(backup.objects()[1], field_manager="test")
+            [kind] = await discovery.load(api)
+            for name, phase in (("sunday", "Completed"), ("monday", "Completed"), ("tuesday", "Failed")):
+                made = {"metadata": {"name": name}, "spec": {"repository": "main"}}
+                await api.resource(kind).apply(made, field_manager="test")
+                status = {
+                    "phase": "PartiallyFailed",
+                    "claims": [{"namespace": "default", "name": "data", "phase": phase}],
+                }
+                await api.resource(kind).update_status(codec.decode(kind.message, {**made, "status": status}))
+                await asyncio.sleep(10)
+            said = await why(api, "deployment", "db")
+            for each in list(kinds.custom()):
+                kinds.remove(each)
+            assert re.search("its newest backup is monday, 2.s old", said)
+            assert "steer create restore --from monday --repository main -n default --claim data --in-place" in said
 
     run_virtual(main())

@@ -86,6 +86,8 @@ def test_a_verified_backup_replaces_the_data_under_all_its_pods_and_an_undo_take
     assert made.steer("apply", "-n", "shop", "-f", "-", stdin=APPLICATION).count("unchanged") == 4
     made.steer(*done.err.rpartition("back: steer ")[2].split(), "--yes")
     assert found_at_start(made, "shop") == ["tuesday"] * 3
+    made.steer("delete", "namespace", "shop")
+    assert "with its data" in made.steer("undo", "namespace/shop", "--dry-run")
     wait_for_cleanup(made)
 
 

@@ -185,7 +185,9 @@ async def _undo(api: Api, words: Sequence[str], options: _Options) -> int:
     steps = plan.plan(facts)
     now = datetime.now(UTC)
     notes = {
-        step.key: volumes.forecast(step, await volumes.read_volume(api, step), now.timestamp())
+        step.key: volumes.forecast(
+            step, await volumes.read_volume(api, step), await volumes.read_driver(api, step), now.timestamp()
+        )
         for step in steps
         if step.action == plan.RESTORE and step.key.resource == CLAIMS
     }

@@ -28,7 +28,7 @@ def expects_data(step: Step) -> bool:
     return step.key.resource == CLAIMS and bool(step.wanted) and UNDO_OF in annotations_of(step.wanted)
 
 
-def forecast(step: Step, volume: PersistentVolume | None, now_s: float) -> str:
+def forecast(step: Step, volume: PersistentVolume | None, driver: str, now_s: float) -> str:
     """Say whether a claim will get its data. `volume` is the one that it had, if that exists and can be read."""
     if not expects_data(step):
         return "it had no volume yet"
@@ -37,7 +37,7 @@ def forecast(step: Step, volume: PersistentVolume | None, now_s: float) -> str:
         return f"NO DATA: its volume {volume.metadata.name} was given away, so the claim stays Pending"
     if volume is not None and volume.spec.persistent_volume_reclaim_policy == "Retain":
         return f"with its data: volume {volume.metadata.name} was retained"
-    if annotations_of(deleted).get(PROVISIONER) != DRIVER and "volumeName" in deleted["spec"]:
+    if driver != DRIVER and "volumeName" in deleted["spec"]:
         return "NO DATA, unless its volume was retained: only local volumes are kept; the claim then stays Pending"
     if age_s > DAY_S:
         return f"PROBABLY NO DATA: deleted {duration(age_s)} ago, and nodes keep data for a day by default"
@@ -50,6 +50,15 @@ async def read_volume(api: Api, step: Step) -> PersistentVolume | None:
         with suppress(errors.NotFound, errors.Forbidden):
             return await api.persistentvolumes.get(name)
     return None
+
+
+async def read_driver(api: Api, step: Step) -> str:
+    """Return the driver of a deleted claim; empty if unknown. A restored claim never asked one for its volume."""
+    deleted = step.past.before
+    if PROVISIONER not in annotations_of(deleted) and (name := deleted["spec"].get("storageClassName")):
+        with suppress(errors.NotFound, errors.Forbidden):
+            return (await api.storageclasses.get(name)).provisioner
+    return annotations_of(deleted).get(PROVISIONER, "")
 
 
 async def outcome(api: Api, step: Step, deadline_s: float) -> tuple[bool, str]:

@@ -83,6 +83,14 @@ async def test_an_export_brings_its_object_back(steer, manifest, command):
     assert (await steer.json("get", name))["metadata"]["uid"] != export["metadata"]["uid"]
 
 
+async def test_an_exported_claim_names_its_volume_and_does_not_count_as_bound(steer):
+    metadata = {"name": "data", "uid": "old", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "volumeName": "disk"}
+    await verb(steer, {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec})
+    created = await steer.json("get", "pvc/data")
+    assert (created["spec"]["volumeName"], "annotations" in created["metadata"]) == ("disk", False)
+
+
 async def test_an_outdated_export_does_not_undo_later_changes(api, steer):
     await verb(steer, web())
     export = await steer.json("get", "deploy/web")
