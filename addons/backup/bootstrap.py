@@ -17,7 +17,7 @@ from steersman.messages import codec
 from steersman.server.run import StartError
 
 from addons.backup.controller import Planner, RunController, release_lost_pods
-from addons.backup.custom_objects import CustomClients, phase_of
+from addons.backup.custom_objects import CustomClients, state_of
 from addons.backup.model import GROUP, NAMESPACE, SCHEDULE_LABEL
 from addons.backup.observer import Observer
 from addons.backup.plan import backup, in_place, restore
@@ -44,7 +44,7 @@ async def add_controllers(manager: Manager, settings: MoverSettings) -> None:
 
 
 def _schedule_of(old: Message | None, new: Message | None) -> list[Key]:
-    if phase_of(old) == phase_of(new):
+    if state_of(old) == state_of(new):
         return []
     labels = [codec.encode(each)["metadata"].get("labels", {}) for each in (old, new) if each is not None]
     return [Key("", each[SCHEDULE_LABEL]) for each in labels if SCHEDULE_LABEL in each]

@@ -19,7 +19,7 @@ from steersman.rules.conditions import is_terminating
 from steersman.rules.nodes.failover import is_lost
 from steersman.rules.volumes.persistent_volumes import ClaimKey
 
-from addons.backup.custom_objects import CustomClient, CustomClients, phase_of
+from addons.backup.custom_objects import CustomClient, CustomClients, state_of
 from addons.backup.executor import execute
 from addons.backup.model import (
     FINISHED,
@@ -35,7 +35,7 @@ from addons.backup.model import (
 )
 from addons.backup.observer import Observer
 from addons.backup.plan.values import Delete, Managed, Needs, Observed, Plan
-from addons.backup.plan.workspace import Waiting, Workspace
+from addons.backup.plan.workspace import Waiting, Workspace, is_in_place
 
 Spec = TypeVar("Spec", bound=BackupSpec | RestoreSpec)
 FINALIZER = f"{GROUP}/in-place"
@@ -46,7 +46,7 @@ _REFUSALS = (errors.Exhausted, errors.FailedPrecondition, errors.Forbidden, erro
 
 @dataclass(frozen=True)
 class Planner(Generic[Spec]):
-    """The decisions for one kind. A committed run outlasts its deletion, and retries refusals until its timeout."""
+    """The decisions for one kind. A committed run has begun to delete claims, and retries even refusals."""
 
     needs: Callable[[CustomObject[Spec, RunStatus]], Needs]
     plan: Callable[[CustomObject[Spec, RunStatus], Observed], Plan]
@@ -77,10 +77,12 @@ class RunController(Generic[Spec]):
         self._pod_watches: dict[Key, asyncio.Task[None]] = {}
         observer.handlers.append(self._enqueue)
         others = {each.kind.message: self._waiting_for for each in (clients.backups, clients.restores)}
-        manager.reconciler(client.kind.message, watches=others, workers=1, queue=self._queue)(self.reconcile)
+        manager.reconciler(
+            client.kind.message, owns=[clients.restores.kind.message], watches=others, workers=1, queue=self._queue
+        )(self.reconcile)
 
     def _enqueue(self, temporary: Managed | None) -> None:
-        if temporary is None:
+        if temporary is None or not temporary.metadata.owner_references:
             keys = self._working
         else:
             keys = {Key("", it.name) for it in temporary.metadata.owner_references if it.kind == self._client.kind.kind}
@@ -88,18 +90,20 @@ class RunController(Generic[Spec]):
             self._queue.add(key)
 
     def _waiting_for(self, old: Message | None, new: Message | None) -> set[Key]:
-        return self._waiting if self._waiting and phase_of(old) != phase_of(new) else set()
+        return self._waiting if self._waiting and state_of(old) != state_of(new) else set()
 
     async def reconcile(self, key: Key) -> Result | None:
         """Make the next step of a run."""
         run = await self._client.find(key.name)
         if run is not None and await self._update_finalizer(run):
             return None
-        if run is None or (is_terminating(run) and not self._planner.is_committed(run)):
+        if run is None or (is_terminating(run) and not finalizers.has(run, FINALIZER)):
             self._follow(key, Needs(), is_working=False)
             return None
         needs = self._planner.needs(run)
-        self._follow(key, needs, is_working=run.status.phase in (Phase.RUNNING, Phase.DELETING))
+        self._follow(
+            key, needs, is_working=run.status.phase in (Phase.RUNNING, Phase.DELETING) or finalizers.has(run, FINALIZER)
+        )
         if run.status.phase in FINISHED and not self._observer.temporary_objects(run):
             return None
         observed = await self._observer.observe(run, needs)
@@ -123,11 +127,13 @@ class RunController(Generic[Spec]):
         return Result(requeue_after_s=plan.requeue_after_s)
 
     async def _update_finalizer(self, run: CustomObject[Spec, RunStatus]) -> bool:
-        """Give a run the finalizer while it is committed; return whether that has changed it."""
-        is_committed = self._planner.is_committed(run)
-        if is_committed == finalizers.has(run, FINALIZER):
+        """Give a restore in place the finalizer until it has cleaned up; return whether that has changed it."""
+        is_needed = is_in_place(run) and (
+            run.status.phase not in FINISHED or bool(self._observer.temporary_objects(run))
+        )
+        if is_needed == finalizers.has(run, FINALIZER) or (is_needed and is_terminating(run)):
             return False
-        await (finalizers.add if is_committed else finalizers.remove)(self._client.resource, run, FINALIZER)
+        await (finalizers.add if is_needed else finalizers.remove)(self._client.resource, run, FINALIZER)
         return True
 
     def _follow(self, key: Key, needs: Needs, *, is_working: bool) -> None:

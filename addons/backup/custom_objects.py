@@ -80,6 +80,6 @@ class CustomClients:
         )
 
 
-def phase_of(run: Message | None) -> str | None:
-    """Return the phase of a Backup or a Restore without decoding all of it; None without an object."""
-    return None if run is None else str(attrgetter("status.phase")(run))
+def state_of(run: Message | None) -> tuple[str, str] | None:
+    """Return the phase and the step of a Backup or a Restore without decoding all of it; None without an object."""
+    return None if run is None else attrgetter("status.phase", "status.step")(run)

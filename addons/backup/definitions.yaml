@@ -128,6 +128,7 @@ items:
                           phase: {type: string}
                           message: {type: string}
                     notSaved: {description: The kinds that the backup could not list., type: array, items: *omission}
+                    warnings: {description: The first 100 objects whose owners are not part of the restore., type: array, items: {type: string}}
                 stepStartTime: {type: string}
                 completionTime: {type: string}
                 conditions:

@@ -7,6 +7,7 @@ from contextlib import suppress
 
 from steersman import errors
 from steersman.client import Api
+from steersman.core.v1 import PersistentVolumeClaim
 from steersman.rules.recreation.fields import RESTORE_MANAGER
 
 from addons.backup.custom_objects import CustomClients
@@ -46,8 +47,12 @@ async def execute(api: Api, clients: CustomClients, action: Action) -> None:
             except errors.NotFound as error:
                 raise errors.Conflict(error.message) from error
         case Delete(obj, is_forced, dry_run):
+            # A claim that was bound since has a volume that the plan did not provide for.
+            version = obj.metadata.resource_version if isinstance(obj, PersistentVolumeClaim) else None
             with suppress(errors.NotFound):
-                await api.resource(type(obj)).delete(obj, grace_period_s=0 if is_forced else None, dry_run=dry_run)
+                await api.resource(type(obj)).delete(
+                    obj, resource_version=version, grace_period_s=0 if is_forced else None, dry_run=dry_run
+                )
         case RunCommand():
             await _run_command(api, action)
         case RecordRepository(repository, identifier):

@@ -173,6 +173,7 @@ class Objects:
     failed: int | None = None
     not_saved: tuple[Omission, ...] = ()
     not_restored: tuple[Omission, ...] = ()
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

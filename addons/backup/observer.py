@@ -92,6 +92,7 @@ class Observer:
         repository = await self._clients.repositories.find(name) if name else None
         backups = await self._clients.backups.list() if needs.other_runs else []
         restores = await self._clients.restores.list() if needs.other_runs else []
+        quotas = await self._api.resourcequotas.list(namespace=needs.pods_of) if needs.pods_of else []
         temporary = self.temporary_objects(run)
         uids = [each.metadata.uid for each in temporary]
         events = [
@@ -114,6 +115,7 @@ class Observer:
             snapshot_classes=self._snapshot_classes.shared.list(),
             backups=[each for each in backups if each.spec.repository == name],
             restores=restores,
+            quotas=quotas,
             # Last, so that no pod that mounted an observed claim is missing.
             pods=await self._api.pods.list(namespace=needs.pods_of) if needs.pods_of else (),
         )

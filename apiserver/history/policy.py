@@ -48,9 +48,9 @@ def records_deletion(resource: str, obj: ApiObject) -> bool:
     """Return whether the deletion of an object is recorded, whoever asks for it."""
     if resource in _UNRECORDED or obj.metadata.HasField("deletion_timestamp"):
         return False
-    if resource in _IRREPLACEABLE:
-        return obj.metadata.namespace != "kube-system" or _TEMPORARY_LABEL not in obj.metadata.labels
-    return not _is_controlled(resource, obj)
+    if obj.metadata.namespace == "kube-system" and _TEMPORARY_LABEL in obj.metadata.labels:
+        return False
+    return resource in _IRREPLACEABLE or not _is_controlled(resource, obj)
 
 
 def records_update(user: User, resource: str, old: ApiObject, new: ApiObject) -> bool:

@@ -22,7 +22,7 @@ _CLUSTER_RULES = (
     ("update", GROUP, "backuprepositories/status backups/status restores/status backupschedules/status"),
     ("create delete", GROUP, "backups restores"),
     ("update", GROUP, "restores"),
-    ("list watch", "", "namespaces nodes events"),
+    ("list watch", "", "namespaces nodes events resourcequotas"),
     ("create", "", "pods/exec"),
     ("get list watch create update delete", "", "pods persistentvolumeclaims persistentvolumes"),
     ("list watch", "storage.k8s.io", "storageclasses"),

@@ -122,7 +122,7 @@ def test_a_restore_in_place_stops_nothing_without_its_data_and_ends_once_it_has_
     hold(["kubernetes.io/pvc-protection", "example.com/hold"])
     apply(made, "Restore", "deleted", repository="main", **spec)
     eventually_sync(lambda: "example.com/hold" in made.steer("get", "restore", "deleted"), WAIT_S, 0.3)
-    made.steer("delete", "restore", "deleted", "--wait=false")
+    made.steer("delete", "restore", "deleted", "--wait=false", "--cascade=foreground")
     # Without the controller, the StatefulSet creates the claim.
     made.steer("scale", "deploy/backup", "-n", "kube-system", "--replicas=0")
     eventually_sync(lambda: not made.items("pods", "-n", "kube-system", "-l", "app=backup"), WAIT_S)
@@ -147,3 +147,27 @@ def test_a_volume_goes_to_the_node_that_its_pod_selects_now_and_a_second_restore
     assert found_at_start(made, "placed") == ["monday"]
     apply(made, "Restore", "again", repository="main", backup="placed", namespace="placed")
     assert "--in-place" in finished(made, "restore", "again")["message"]
+
+
+@pytest.mark.long
+def test_the_first_of_two_restores_is_undone_by_its_number_while_the_second_waits_for_its_pod(made):
+    deploy(made, "twice", database())
+    made.steer("create", "backup", "twice", "-n", "twice")
+    write(made, "twice", "tuesday")
+    restore = ("create", "restore", "--from", "twice", "-n", "twice", "--in-place", "--yes")
+    made.steer(*restore)
+    [first] = json.loads(made.steer("undo", "--list", "pvc/data-db-0", "-n", "twice", "-o", "json"))
+    made.steer(*restore, "stuck", "--node-selector", "kubernetes.io/hostname=n2", "--no-wait")
+    eventually_sync(lambda: "a ready pod" in made.steer("get", "restore", "stuck"), WAIT_S, 0.3)
+    made.steer("undo", first["number"], "--yes")
+    assert found_at_start(made, "twice") == ["tuesday"]
+    assert finished(made, "restore", "stuck")["phase"] == "PartiallyFailed"
+
+
+@pytest.mark.long
+def test_a_check_without_its_image_says_so_and_ends(made):
+    deploy(made, "imageless", database())
+    verify = {"image": "steersman.local/Invalid Name", "command": ["true"]}
+    apply(made, "Backup", "imageless", repository="main", namespaces=["imageless"], verify=verify)
+    eventually_sync(lambda: "verifying the backup: waiting" in made.steer("get", "backup", "imageless"), WAIT_S, 0.3)
+    assert "timed out after 90 s" in finished(made, "backup", "imageless")["message"]

@@ -78,6 +78,6 @@ def claims(made: World) -> list[str]:
 
 def wait_for_cleanup(made: World) -> None:
     """Wait until only the volumes of the users' claims are left."""
-    temporary = ("pods,pvc,pv,volumesnapshots,volumesnapshotcontents", "-A", "-l", "backup.steersman.io/owner")
+    temporary = ("pods,cm,pvc,pv,volumesnapshots,volumesnapshotcontents", "-A", "-l", "backup.steersman.io/owner")
     eventually_sync(lambda: not made.items(*temporary), WAIT_S, 0.3)
     eventually_sync(lambda: len(made.items("pv")) == len(claims(made)), WAIT_S, 0.3)

@@ -17,7 +17,7 @@ from steersman.rules.conditions import is_terminating
 from steersman.rules.recreation import fields
 from steersman.rules.recreation.claim_users import ClaimUsers
 from steersman.rules.recreation.manifest import CLAIM, Manifest, group_kind, place_of, title_of
-from steersman.rules.volumes.persistent_volumes import claims_in
+from steersman.rules.volumes.persistent_volumes import UNDO_OF, claims_in
 
 from addons.backup.model import EXCLUDE_LABEL, MISSING_NAMESPACE, Claim, ItemPhase, Objects, Omission, StepFailed
 from addons.backup.mover import selection
@@ -100,7 +100,10 @@ async def restore(api: Api, saved: Sequence[Manifest], task: Task, show: Callabl
         for each in selection.to_restore(saved, spec)
         if task.kind in ("", group_kind(each)) and (group_kind(each) != CLAIM or place_of(each) not in failed)
     ]
-    without_data = [claim.key for claim in task.claims if not await _has_substitute(api, claim, spec.target_of(claim))]
+    uids = {each["metadata"]["uid"] for each in saved if group_kind(each) == CLAIM}
+    without_data = [
+        claim.key for claim in task.claims if not await _has_substitute(api, claim, spec.target_of(claim), uids)
+    ]
     numbers = itertools.count()
 
     def on_done(_: Recreation) -> None:
@@ -115,13 +118,17 @@ async def restore(api: Api, saved: Sequence[Manifest], task: Task, show: Callabl
     return _summary(chosen)
 
 
-async def _has_substitute(api: Api, claim: Claim, target: tuple[str, str]) -> bool:
-    """Return whether another claim has the place of one. An empty one counts only if the backup has no data."""
+async def _has_substitute(api: Api, claim: Claim, target: tuple[str, str], saved_uids: set[str]) -> bool:
+    """Return whether workloads may use the claim that has the place of one.
+
+    It has to be the original or a restored one, unless the backup has no data: a new one may be empty.
+    """
     try:
         found = await api.persistentvolumeclaims.get(target[1], namespace=target[0])
     except errors.NotFound:
         return False
-    return not is_terminating(found) and (found.status.phase == "Bound" or not claim.snapshot)
+    has_data = found.metadata.uid in saved_uids or bool({fields.RESTORED_BY, UNDO_OF} & set(found.metadata.annotations))
+    return not is_terminating(found) and (has_data or not claim.snapshot)
 
 
 def _summary(objects: Sequence[Recreation]) -> Objects:
@@ -140,6 +147,11 @@ def _summary(objects: Sequence[Recreation]) -> Objects:
         skipped=len(skipped),
         failed=len(failed),
         not_restored=(*failed[:LISTED_MAX], *skipped[:LISTED_MAX]),
+        warnings=tuple(
+            f"{title_of(it.wanted)}: {it.warnings[0]}"[:MESSAGE_CHARACTERS_MAX]
+            for it in objects
+            if it.warnings and not it.problems
+        )[:LISTED_MAX],
     )
 
 

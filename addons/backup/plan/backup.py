@@ -222,7 +222,7 @@ def _verify(backup: Backup, work: Workspace, verification: Verification) -> None
         phase = Phase.COMPLETED if found.status.phase is Phase.COMPLETED else Phase.FAILED
         work.status = replace(work.status, verification=Verification(phase, found.status.message))
     else:
-        raise Waiting("verifying the backup")
+        raise Waiting(f"verifying the backup: {found.status.message}".removesuffix(": "))
 
 
 def _forget(backup: Backup, work: Workspace) -> None:

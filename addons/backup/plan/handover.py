@@ -36,7 +36,9 @@ def kept_manifests(work: Workspace, name: str) -> Manifests:
     """Return stored manifests. Raises Waiting and StepFailed."""
     found = work.find(ConfigMap, work.name(name))
     if found is None:
-        raise work.waiting_for(f"the ConfigMap {NAMESPACE}/{work.name(name)}", limit_s=30)
+        raise work.waiting_for(
+            f"the ConfigMap {NAMESPACE}/{work.name(name)}; if an upgrade came between, restore again", limit_s=30
+        )
     return plain_data.decode(Manifests, json.loads(zlib.decompress(found.binary_data[name])))
 
 
@@ -74,6 +76,8 @@ def target_of(restore: Restore, claim: Claim, manifests: Mapping[ClaimKey, Manif
 
 def check_reachable(work: Workspace, claim: Claim) -> None:
     """Check that the node of a filled volume has not died while later ones were filled. Raises StepFailed."""
+    if claim.volume_name not in work.observed.volumes:
+        raise StepFailed(f"the filled volume for {claim} was deleted; run the restore again")
     if state := work.observed.lost_node_of(claim.volume_name):
         raise StepFailed(f"the volume for {claim} was filled, but {state}; run the restore again")
 

@@ -12,12 +12,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from steersman import quantity
-from steersman.core.v1 import PersistentVolumeClaim, Pod
+from steersman.core.v1 import PersistentVolumeClaim, Pod, ResourceQuota
 from steersman.messages import codec
+from steersman.rules import quota
 from steersman.rules.conditions import is_ready, is_terminating
 from steersman.rules.nodes.failover import is_lost
 from steersman.rules.owners import controller_of
 from steersman.rules.recreation import fields
+from steersman.rules.recreation.claim_users import is_running_job
 from steersman.rules.recreation.manifest import Manifest, owners_of
 from steersman.rules.volumes.local_volumes import DEFAULT_KEEP_HOURS, DRIVER, KEEP_HOURS, keep_hours
 from steersman.rules.volumes.persistent_volumes import UNDO_OF, ClaimKey
@@ -76,6 +78,9 @@ def prepare(restore: Restore, work: Workspace) -> None:
         if live.spec.volume_name or UNDO_OF in live.metadata.annotations or is_terminating(live)
     }
     pods = users_of(keys, observed)
+    for pod in pods:
+        if is_running_job(pod, observed.nodes.get(pod.spec.node_name)):
+            raise work.waiting_for(f"the end of the pod {pod.metadata.name}; suspend its Job to go on")
     bare = [each for each in pods if controller_of(each) is None and not is_terminating(each)]
     replaced = Manifests(tuple(map(codec.encode_object, old.values())), tuple(map(codec.encode_object, bare)))
     served = {key for pod in pods if _comes_back(pod) for key in claim_keys(pod)}
@@ -91,6 +96,9 @@ def prepare(restore: Restore, work: Workspace) -> None:
                 (handover.target_of(restore, claim, manifests),), dry_run=True, replaces=claim.key in observed.claims
             )
         )
+    targets = [handover.target_of(restore, claim, manifests) for claim in claims if claim.replaced_uid]
+    for each in observed.quotas:
+        _check_quota(each, list(old.values()), targets, pods)
     work.do(Create(tuple(map(_successor, replaced.pods)), dry_run=True, replaces=True))
     for live in old.values():
         work.do(Delete(live, dry_run=True))
@@ -99,6 +107,23 @@ def prepare(restore: Restore, work: Workspace) -> None:
     if handover.keep_manifests(work, handover.REPLACED, replaced):
         work.set_claims(*claims)
         work.start_step(Step.STOP)
+
+
+def _check_quota(
+    limit: ResourceQuota,
+    old: Sequence[PersistentVolumeClaim],
+    new: Sequence[PersistentVolumeClaim],
+    pods: Sequence[Pod],
+) -> None:
+    """Check that a quota will admit the new claims and pods, which no dry run shows while the old ones exist."""
+    stopped = [("pods", each) for each in pods]
+    freed, needed = (
+        quota.counted(limit, [*stopped, *(("persistentvolumeclaims", it) for it in claims)]) for claims in (old, new)
+    )
+    for name, hard in limit.spec.hard.items():
+        used = quantity.parse(limit.status.used[name].value) if name in limit.status.used else 0
+        if needed.get(name) and used - freed.get(name, 0) + needed[name] > quantity.parse(hard.value):
+            raise StepFailed(f"the quota {limit.metadata.name} would refuse the new claims or pods; raise its {name}")
 
 
 def _comes_back(pod: Pod) -> bool:
@@ -132,6 +157,9 @@ def stop(restore: Restore, work: Workspace) -> None:
         work.start_step(Step.CLAIMS)
         return
     if remaining := [live for live in old.values() if not is_terminating(live)]:
+        if len(remaining) == sum(bool(claim.replaced_uid) for claim in restore.status.claims):
+            for claim in restore.status.claims:
+                handover.check_reachable(work, claim)
         for live in remaining:
             work.do(Delete(live))
         raise work.waiting_for("the deletion of the old claims")
@@ -141,8 +169,7 @@ def stop(restore: Restore, work: Workspace) -> None:
         if is_forced or not is_terminating(pod):
             work.do(Delete(pod, is_forced=is_forced))
     if pods:
-        grace_s = max(pod.spec.termination_grace_period_seconds for pod in pods)
-        raise work.waiting_for(f"the end of the pod {pods[0].metadata.name}", extra_s=grace_s)
+        raise work.waiting_for(f"the end of the pod {pods[0].metadata.name}")
     for key, live in old.items():
         # A replacement that names its node bypasses the scheduler, and would protect the claim that it cannot mount.
         if _PROTECTION in live.metadata.finalizers and any(pod.spec.node_name for pod in users_of([key], observed)):
@@ -175,6 +202,12 @@ def _keep_data(work: Workspace, claim: PersistentVolumeClaim) -> None:
 
 def start(restore: Restore, work: Workspace) -> None:
     """Create the pods without a controller, and wait until the workloads are ready. Raises Waiting and StepFailed."""
+    for claim in restore.status.claims:
+        live = work.observed.claims.get(claim.key)
+        if claim.phase is ItemPhase.COMPLETED and (
+            not live or is_terminating(live) or live.spec.volume_name != claim.volume_name
+        ):
+            raise StepFailed(f"the claim {claim} was deleted or replaced again before a pod was ready")
     pods = {pod.metadata.name: pod for pod in work.observed.pods}
     for saved in handover.kept_manifests(work, handover.REPLACED).pods:
         found = pods.get(saved["metadata"]["name"])

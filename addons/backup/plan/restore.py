@@ -48,7 +48,7 @@ def needs(restore: Restore) -> Needs:
     return Needs(
         other_runs=restore.status.step in (None, Step.INDEX),
         pods_of=pods_of,
-        waits_for_pods=in_place.is_committed(restore),
+        waits_for_pods=restore.spec.in_place,
     )
 
 
@@ -56,13 +56,14 @@ def plan(restore: Restore, observed: Observed) -> Plan:
     """Return the next step."""
     work = Workspace(restore, observed)
     if restore.status.phase in FINISHED:
-        for claim in restore.status.claims:
-            if claim.undo_of:
-                staging.put_back(work, claim)
+        for claim in restore.status.claims if restore.spec.in_place else ():
+            staging.release(work, claim)
         work.delete_temporary(lambda _: False)
         return work.plan()
     work.delete_temporary(_needed_by(restore))
     try:
+        if is_terminating(restore) and not in_place.is_committed(restore):
+            raise StepFailed("the restore was deleted")
         _STEPS[restore.status.step](restore, work)
     except Waiting as waiting:
         work.status = replace(work.status, message=str(waiting))
@@ -80,15 +81,15 @@ def fail(restore: Restore, work: Workspace, message: str) -> None:
     elif restore.status.step is Step.START:
         work.finish(Phase.PARTIALLY_FAILED, f"the data is restored, but: {message}")
     else:
-        state = "the restored volumes are reserved for the names of the claims, and steer undo lists what was deleted"
-        work.finish(Phase.PARTIALLY_FAILED, f"{message}; {state}")
+        work.finish(Phase.FAILED, f"{message}; steer undo lists the claims and pods that were deleted, if any")
 
 
 def _needed_by(restore: Restore) -> Callable[[Managed], bool]:
     status = restore.status
     pending = {step_of(each) for each in status.claims if each.phase is ItemPhase.PENDING}
     staged = [each for each in status.claims if each.phase is ItemPhase.STAGED]
-    volumes = pending | set(map(step_of, staged))
+    # In place, the volume of a failed claim is released at the end.
+    volumes = pending | set(map(step_of, status.claims if restore.spec.in_place else staged))
     if status.step is not Step.VOLUMES:
         pods = {str(status.step)}
     else:
@@ -104,7 +105,8 @@ def _start(restore: Restore, work: Workspace) -> None:
             raise Waiting(f"waiting for the deletion of the backup {backup.metadata.name}")
     for other in work.observed.restores if restore.spec.in_place else ():
         is_rival = other.spec.in_place and other.spec.namespace == restore.spec.namespace
-        if is_rival and other.status.phase is Phase.RUNNING:
+        # One that only waits for ready pods must not hold up its own undo.
+        if is_rival and other.status.phase is Phase.RUNNING and other.status.step is not Step.START:
             raise Waiting(f"waiting for the restore {other.metadata.name}")
     work.status = replace(work.status, phase=Phase.RUNNING)
     work.start_step(Step.INDEX)

@@ -79,17 +79,25 @@ def recover(work: Workspace, claim: Claim) -> None:
     work.set_claims(replace(claim, phase=ItemPhase.STAGED, volume_name=found.spec.volume_name))
 
 
-def put_back(work: Workspace, claim: Claim) -> None:
-    """Return recovered data that was not handed over to its deleted claim, so that the same undo finds it again."""
+def release(work: Workspace, claim: Claim) -> None:
+    """Release the volume that a restore in place did not hand over, so that no later claim gets it by its name.
+
+    Recovered data returns to its deleted claim, where the same undo finds it again.
+    """
     staged = handover.staged_claim(work, claim)
-    volume = work.observed.volumes.get(staged.spec.volume_name) if staged else None
-    if staged and volume and volume.spec.claim_ref.uid == staged.metadata.uid:
-        changed = copy.deepcopy(volume)
-        changed.spec.claim_ref.name = claim.name
-        changed.spec.claim_ref.uid = claim.undo_of
-        if bound_in := volume.metadata.annotations.get(BOUND_IN):
-            changed.metadata.annotations[BOUND_IN] = bound_in.replace(staged.metadata.uid, claim.undo_of)
-        work.cleanup.append(Update(changed))
+    if staged is None:
+        return
+    for volume in work.observed.volumes.values():
+        holder = volume.spec.claim_ref.uid
+        if (claim.undo_of and holder == staged.metadata.uid) or (
+            volume.metadata.name == claim.volume_name and not holder
+        ):
+            changed = copy.deepcopy(volume)
+            changed.spec.claim_ref.name = claim.name
+            changed.spec.claim_ref.uid = claim.undo_of or staged.metadata.uid
+            if claim.undo_of and (bound_in := volume.metadata.annotations.get(BOUND_IN)):
+                changed.metadata.annotations[BOUND_IN] = bound_in.replace(staged.metadata.uid, claim.undo_of)
+            work.cleanup.append(Update(changed))
 
 
 def as_scratch(claim: Claim, observed: Observed) -> Claim:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-from steersman.core.v1 import ConfigMap, Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod
+from steersman.core.v1 import ConfigMap, Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, ResourceQuota
 from steersman.meta.v1 import ObjectMeta
 from steersman.rules.nodes.failover import is_lost
 from steersman.rules.volumes.persistent_volumes import ClaimKey, nodes_of_volume
@@ -50,6 +50,7 @@ class Observed:
         outputs: the logs of its movers, by UID.
         warnings: the latest warning event about each temporary object, by UID.
         pods: the pods of the namespace in which the current step runs commands or stops pods.
+        quotas: the quotas of that namespace.
         backups: the Backups of the same repository, the oldest first; only in the steps that depend on other runs.
         restores: all Restores, in the same steps.
     """
@@ -68,6 +69,7 @@ class Observed:
     storage_classes: Mapping[str, StorageClass] = field(default_factory=dict)
     snapshot_classes: Sequence[VolumeSnapshotClass] = ()
     pods: Sequence[Pod] = ()
+    quotas: Sequence[ResourceQuota] = ()
     backups: Sequence[Backup] = ()
     restores: Sequence[Restore] = ()
 

@@ -27,6 +27,7 @@ from addons.backup.model import (
     ItemPhase,
     Phase,
     Repository,
+    RestoreSpec,
     Run,
     Step,
     StepFailed,
@@ -37,8 +38,9 @@ from addons.backup.plan.values import Action, Create, Delete, Managed, MoverOutp
 from addons.backup.protocol import MoverResult, Task
 
 T = TypeVar("T", bound=Managed)
-# A pod that fits nowhere holds up all later claims, so it gets less than the timeout of a step.
-UNSCHEDULABLE_S = 90
+# A pod that fits nowhere or has no image holds up later claims, so it gets less than the timeout of a step.
+STUCK_S = 90
+_IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
 
 
 class Waiting(Exception):
@@ -122,9 +124,12 @@ class Workspace:
             self._timeouts_s.append(left_s)
         return left_s <= 0
 
-    def waiting_for(self, subject: str, *, limit_s: int | None = None, extra_s: int = 0) -> Exception:
+    def waiting_for(self, subject: str, *, limit_s: int | None = None) -> Exception:
         """Return the exception for a step that waits: Waiting, or StepFailed after the timeout."""
-        timeout_s = min(self.run.spec.timeout_seconds, limit_s or self.run.spec.timeout_seconds) + extra_s
+        if limit_s is None and is_in_place(self.run) and self.run.status.step in (Step.STOP, Step.CLAIMS):
+            # Giving up here would leave an application without its claims.
+            return Waiting(f"waiting for {subject}")
+        timeout_s = min(self.run.spec.timeout_seconds, limit_s or self.run.spec.timeout_seconds)
         if self.has_passed(self.status.step_start_time or self.observed.now, timeout_s):
             return StepFailed(f"timed out after {timeout_s} s waiting for {subject}")
         return Waiting(f"waiting for {subject}")
@@ -158,6 +163,9 @@ class Workspace:
         if (found := self.find(type(obj), name, namespace)) is not None:
             return found
         obj.metadata.MergeFrom(self.metadata(name, step, namespace))
+        if is_in_place(self.run) and not isinstance(obj, Pod):
+            # A deletion in the foreground would take it away, in spite of the run's finalizer.
+            obj.metadata.ClearField("owner_references")
         self.do(Create((obj,)))
         return obj
 
@@ -217,6 +225,9 @@ class Workspace:
         if output.result is not None:
             if error := output.result.error if output.result.version == protocol.VERSION else protocol.OTHER_RELEASE:
                 raise StepFailed(f"{error} (node {node})")
+            # The log can be ahead of the cache.
+            if not all((it := self.find(PersistentVolumeClaim, name)) and it.spec.volume_name for name in volumes):
+                raise self.waiting_for("the binding of the temporary claims")
             return output.result
         try:
             self.wait_until_started(pod)
@@ -245,10 +256,16 @@ class Workspace:
         # The pod is deleted when its step times out, so the message has the cause.
         uids = (pod.metadata.uid, *(it.metadata.uid for it in claims if it.status.phase != "Bound"))
         causes = "".join(f": {self.observed.warnings[uid]}" for uid in uids if uid in self.observed.warnings)
-        limit_s = (
-            UNSCHEDULABLE_S if is_unschedulable and not any(it.spec.HasField("data_source") for it in claims) else None
-        )
+        lacks_image = any(each.state.waiting.reason in _IMAGE_ERRORS for each in pod.status.container_statuses)
+        # A pod is unschedulable too while a driver copies a snapshot.
+        is_stuck = lacks_image or (is_unschedulable and not any(it.spec.HasField("data_source") for it in claims))
+        limit_s = STUCK_S if is_stuck else None
         raise self.waiting_for(f"the pod {NAMESPACE}/{pod.metadata.name}{causes}", limit_s=limit_s)
+
+
+def is_in_place(run: Run) -> bool:
+    """Return whether a run replaces claims. It then has a finalizer, and deletes its temporary objects itself."""
+    return isinstance(run.spec, RestoreSpec) and run.spec.in_place
 
 
 def _attempt_suffix(claim: Claim) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from steersman.rules.recreation.fields import REPLACED_CLAIM
+from steersman.rules.recreation.fields import REPLACED_CLAIM, is_same
 from steersman.rules.recreation.manifest import annotations_of
 
 from steer.backups import runs
@@ -45,18 +45,15 @@ async def confirmed(api: Api, restore: Data, *, yes: bool) -> Data:
 
 
 def replaced_claims(facts: Facts) -> list[PastChange]:
-    """Return the changes of an undo if they are the deletions of a restore in place. Raises CommandError."""
-    replaced = [
-        each
-        for each in facts.changes
-        if each.change.resource == CLAIMS and each.change.is_deletion and each.before
-        if (live := facts.live.get(key_of(each.change))) and annotations_of(live).get(REPLACED_CLAIM) == each.change.uid
-    ]
-    if replaced and (len(replaced) < len(facts.changes) or len({each.change.namespace for each in replaced}) > 1):
-        change = replaced[0].change
-        command = f"steer undo pvc/{change.name} -n {change.namespace}"
-        raise CommandError(f"a restore in place replaced a claim; undo that by itself: {command}", USAGE)
-    return replaced
+    """Return the changes of an undo if all are deletions of claims that were replaced in place, once or more often."""
+    for each in facts.changes:
+        live = facts.live.get(key_of(each.change))
+        is_deleted_claim = each.change.resource == CLAIMS and each.change.is_deletion and each.before
+        if not (is_deleted_claim and live and REPLACED_CLAIM in annotations_of(live)) or is_same(live, each.change.uid):
+            return []
+    if len({each.change.namespace for each in facts.changes}) > 1:
+        raise CommandError("undo the restores in place of one namespace at a time", USAGE)
+    return list(facts.changes)
 
 
 async def undo(api: Api, replaced: Sequence[PastChange], *, yes: bool, dry_run: bool) -> None:

@@ -8,6 +8,7 @@ from steersman.core.v1 import Node, PersistentVolume, PersistentVolumeClaim, Pod
 from steersman.messages import codec
 from steersman.rules.nodes.failover import is_lost
 from steersman.rules.owners import controller_of
+from steersman.rules.recreation.claim_users import is_running_job
 from steersman.rules.recreation.fields import names_its_volume
 from steersman.rules.volumes import volume_moves
 from steersman.rules.volumes.persistent_volumes import claims_in
@@ -25,6 +26,9 @@ def plan_table(
     """Return the steps for some claims, given the words for the source of the data, and the pods of their namespace."""
     users = [it for it in pods if it.status.phase not in ("Succeeded", "Failed") and claims.keys() & set(claims_in(it))]
     rows = [["fill", f"pvc/{name}", f"another volume, with {source}"] for name in claims]
+    jobs = [pod for pod in users if is_running_job(pod, nodes.get(pod.spec.node_name))]
+    rows += [["wait", f"pod/{pod.metadata.name}", "until its Job ends, or you suspend it"] for pod in jobs]
+    users = [pod for pod in users if pod not in jobs]
     rows += [["stop", f"pod/{pod.metadata.name}", _stop(pod, nodes)] for pod in users if pod.spec.node_name]
     for name, claim in claims.items():
         volume = volumes.get(claim.spec.volume_name) if claim else None

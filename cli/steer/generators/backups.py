@@ -85,6 +85,7 @@ def summary(status: Data) -> list[str]:
         lines += [f"  {phase.lower()}: {each['object']}: {each['message']}" for each in listed]
         if more := objects.get(phase.lower(), 0) - len(listed):
             lines.append(f"  {phase.lower()}: {more} more")
+    lines += [f"  warning: {each}" for each in objects.get("warnings", ())]
     if replaced := [f"pvc/{each['name']}" for each in claims if "replacedUid" in each]:
         lines.append(f"To get the replaced data back: steer undo {' '.join(replaced)} -n {claims[0]['namespace']}")
     return lines

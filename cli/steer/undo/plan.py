@@ -10,8 +10,15 @@ from dataclasses import dataclass, field
 from steersman.core.v1 import Namespace
 from steersman.history.v1.history_pb2 import Change
 from steersman.messages import codec
-from steersman.rules.recreation.fields import authors_of, had_volume, has_data, is_blank_default, is_same
-from steersman.rules.recreation.manifest import is_controlled
+from steersman.rules.recreation.fields import (
+    REPLACED_CLAIM,
+    authors_of,
+    had_volume,
+    has_data,
+    is_blank_default,
+    is_same,
+)
+from steersman.rules.recreation.manifest import annotations_of, is_controlled
 from steersman.rules.recreation.order import creation_order
 from steersman.rules.tenants import RESTORED_FROM, earlier_uids
 from steersman.rules.volumes.persistent_volumes import ClaimKey
@@ -175,6 +182,10 @@ def _restoration(past: PastChange, updates: Sequence[PastChange], live: Manifest
         )
     if live and is_same(live, past.change.uid):
         return Step(DONE, past, "it was restored already", live, restoration.restored(deleted))
+    if live and REPLACED_CLAIM in annotations_of(live):
+        return Step(
+            CONFLICT, past, f"it was restored in place; undo that by itself: steer undo {past.change.number}", live
+        )
     if live and not is_blank_default(live):
         return Step(CONFLICT, past, "another object has its name now; delete that one first", live)
     wanted, conflicts = _without(updates, restoration.restored(deleted))

@@ -160,7 +160,7 @@ class Recreator:
     def _compare(self, obj: Recreation, found: Manifest) -> None:
         controllers = {self._new_uids.get(each["uid"]) for each in owners_of(obj.saved) if each.get("controller")}
         is_made_by_owner = any(each["uid"] in controllers for each in owners_of(found))
-        if is_made_by_owner and group_kind(found) not in (CLAIM, "Secret"):
+        if is_made_by_owner and group_kind(found) not in (CLAIM, "Secret", "ConfigMap"):
             return
         if paths := differences(obj.saved, obj.wanted, found, allows_additions=obj.is_created):
             state = "it was created, but" if obj.is_created else "it exists and is never overwritten, but"

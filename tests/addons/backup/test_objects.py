@@ -15,7 +15,7 @@ from steersman.client import Api
 from steersman.messages import codec
 from steersman.testing import run_virtual
 
-from addons.backup.model import EXCLUDE_LABEL
+from addons.backup.model import EXCLUDE_LABEL, Claim, ItemPhase
 from addons.backup.mover import objects, selection
 from tests.support.eventually import eventually
 from tests.support.saved_objects import (
@@ -215,6 +215,27 @@ def test_a_workload_is_held_back_without_the_data_of_its_claim():
         assert [each.metadata.name for each in await api.pods.list()] == ["new-0"]
 
     after_restore(manifests, check)
+
+
+def test_a_new_claim_does_not_stand_for_saved_data_and_a_leftover_one_holds_nothing_back():
+    templates = f"volumeClaimTemplates: [{{metadata: {{name: disk}}, spec: {{{CLAIM}}}}}]"
+    failed = tuple(
+        Claim("shop", name, 1, ItemPhase.FAILED, snapshot="1", target=name) for name in ("disk-db-0", "disk-small-5")
+    )
+    saved = [workload("StatefulSet", name, templates, uid=name, namespace="shop") for name in ("db", "small")]
+
+    async def main():
+        async with cluster() as api:
+            for each in (
+                manifest("Namespace", "shop"),
+                volume("disk-db-0"),
+                manifest("PersistentVolumeClaim", "disk-db-0", f"spec: {{{CLAIM}}}"),
+            ):
+                await apply(api, each)
+            await asyncio.sleep(5)
+            assert list(failures(await restore(api, saved, failed))) == ["StatefulSet shop/db"]
+
+    run_virtual(main())
 
 
 def test_quotas_limits_and_webhooks_come_after_older_data_and_before_pods():

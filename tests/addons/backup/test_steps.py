@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from steersman.core.v1 import Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod
+from steersman.core.v1 import Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, ResourceQuota
 from steersman.meta.v1 import ObjectMeta
 from steersman.rules.recreation.fields import RESTORED_BY
 from steersman.rules.volumes.local_volumes import DRIVER, KEEP_HOURS
@@ -29,9 +29,10 @@ from addons.backup.model import (
     Verification,
     VerifySpec,
 )
-from addons.backup.plan import backup, restore
+from addons.backup.plan import backup, handover, restore
 from addons.backup.plan.values import Delete, MoverOutput, MoverSettings, Observed, Update
-from addons.backup.protocol import MoverResult
+from addons.backup.plan.workspace import Workspace
+from addons.backup.protocol import Manifests, MoverResult
 
 NOW = datetime(2026, 5, 1, tzinfo=UTC)
 DATA = Claim("shop", "data", 1, ItemPhase.PENDING, size="10Mi", storage_class_name="local", target="data")
@@ -61,6 +62,7 @@ def with_mover(of, step, node="up", **result):
     pod = Pod(metadata={"name": f"{prefix}-{step}", "uid": "mover", **common}, spec={"node_name": node})
     pod.status.phase = "Running"
     claim = PersistentVolumeClaim(metadata={"name": f"{prefix}-0", **common}, status={"phase": "Bound"})
+    claim.spec.volume_name = "filled"
     output = MoverOutput(result=MoverResult(**{"version": protocol.VERSION, **result}) if result else None)
     return replace(CLUSTER, temporary=[pod, claim], outputs={"mover": output})
 
@@ -191,3 +193,63 @@ def test_a_temporary_volume_is_discarded_unless_it_was_handed_over(holder, clean
     volumes = {"pvc-staged": PersistentVolume(spec={"claim_ref": {"uid": holder}})}
     plan = restore.plan(run(SPEC, phase=Phase.FAILED), replace(CLUSTER, temporary=[staged], volumes=volumes))
     assert list(map(type, plan.cleanup)) == cleanup
+
+
+def test_a_result_that_is_ahead_of_the_cache_waits_for_the_name_of_its_volume():
+    given = run(SPEC, step=Step.VOLUMES, claims=(DATA,))
+    observed = with_mover(given, "group-1", claims=(replace(DATA, phase=ItemPhase.STAGED),))
+    assert restore.plan(given, observed).status.claims[0].volume_name == "filled"
+    observed.temporary[1].spec.volume_name = ""
+    assert phases(restore.plan(given, observed)) == "Running Pending"
+
+
+def replacing(step, *, is_deleted=False, **cluster):
+    """Return the plan of a restore in place whose volume is filled and reserved."""
+    given = run(
+        IN_PLACE, step=step, claims=(replace(DATA, phase=ItemPhase.STAGED, volume_name="new", replaced_uid="old"),)
+    )
+    work = Workspace(given, CLUSTER)
+    handover.keep_manifests(work, handover.SAVED, Manifests())
+    live = PersistentVolumeClaim(
+        metadata={"namespace": "shop", "name": "data", "uid": "old"}, spec={"volume_name": "a"}
+    )
+    if is_deleted:
+        live.metadata.deletion_timestamp.seconds = 1
+    volumes = {"new": PersistentVolume(spec={"claim_ref": {"namespace": "shop", "name": "data"}})}
+    records = actions(work.plan())[0].objects
+    return restore.plan(given, replace(CLUSTER, temporary=records, volumes=volumes, claims={DATA.key: live}, **cluster))
+
+
+def test_a_restore_that_has_deleted_a_claim_does_not_give_up():
+    assert phases(replacing(Step.STOP, is_deleted=True, now=NOW + timedelta(days=1))) == "Running Staged"
+
+
+def test_no_claim_is_deleted_for_a_volume_whose_node_is_lost():
+    plan = replacing(Step.STOP, nodes={"lost": CLUSTER.nodes["lost"]})
+    assert (plan.status.phase, actions(plan)) == (Phase.FAILED, [])
+
+
+@pytest.mark.parametrize(("used", "phase"), [("1", "Running"), ("2", "Failed")])
+def test_a_quota_that_would_refuse_the_new_claim_is_found_beforehand(used, phase):
+    quota = ResourceQuota()
+    quota.spec.hard["persistentvolumeclaims"] = "1"
+    quota.status.used["persistentvolumeclaims"] = used
+    assert replacing(Step.PREPARE, quotas=[quota]).status.phase == phase
+
+
+def test_a_running_job_is_not_stopped():
+    pod = Pod(metadata={"namespace": "shop"}, spec={"node_name": "up"}, status={"phase": "Running"})
+    pod.metadata.owner_references.add(kind="Job", controller=True)
+    pod.spec.volumes.add().volume_source.persistent_volume_claim.claim_name = "data"
+    assert "suspend its Job" in replacing(Step.PREPARE, pods=[pod]).status.message
+
+
+def test_an_undo_that_is_deleted_returns_the_recovered_data_to_its_deleted_claim():
+    given = run(replace(IN_PLACE, backup=""), step=Step.VOLUMES, claims=(replace(DATA, undo_of="first"),))
+    given.metadata.deletion_timestamp.seconds = 1
+    staged = PersistentVolumeClaim(metadata={"namespace": "shop", "name": "restore-1-0", "uid": "staged"})
+    observed = replace(
+        CLUSTER, temporary=[staged], volumes={"a": PersistentVolume(spec={"claim_ref": {"uid": "staged"}})}
+    )
+    update, delete = restore.plan(replace(given, status=restore.plan(given, observed).status), observed).cleanup
+    assert (update.obj.spec.claim_ref.uid, delete) == ("first", Delete(staged))

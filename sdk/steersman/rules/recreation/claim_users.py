@@ -6,6 +6,9 @@ import copy
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from steersman.core.v1 import Node, Pod
+from steersman.rules.nodes.failover import is_lost
+from steersman.rules.owners import controller_of
 from steersman.rules.recreation.manifest import (
     CLAIM,
     STATEFUL_SET,
@@ -41,6 +44,12 @@ def needs_claim(manifest: Manifest, name: str) -> bool:
         first = manifest["spec"].get("ordinals", {}).get("start", 0)
         return int(ordinal) - first in range(manifest["spec"].get("replicas", 1))
     return name in mounted_claims(manifest)
+
+
+def is_running_job(pod: Pod, node: Node | None) -> bool:
+    """Return whether a restore in place waits for a pod, because its deletion could fail its Job for good."""
+    owner = controller_of(pod)
+    return owner is not None and owner.kind == "Job" and pod.status.phase == "Running" and not is_lost(node)
 
 
 class ClaimUsers:
@@ -82,6 +91,10 @@ class ClaimUsers:
         explained = {uid for claim in self._claims for uid in self._users_and_owners(claim)}
         found: dict[str, ClaimKey] = {}
         for claim in claims:
+            users = self._users(claim)
+            if users and not any(needs_claim(each, claim[1]) for each in users):
+                # A StatefulSet left it behind when it was scaled down.
+                continue
             known = self._users_and_owners(claim)
             custom = self._custom.get(claim[0], set())
             found |= dict.fromkeys(known if known & custom else known | (custom - explained), claim)
