@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.t
 
 
 def volume_of(made: World, pod: str) -> Path:
-    return Path(f"/proc/{processes_of_pod(made.json('pod', pod)['metadata']['uid'])[0]}/root/a")
+    return Path(f"/proc/{processes_of_pod(made.json('pod', pod)['metadata']['uid'])[0]}", "root", "a")
 
 
 def test_movers_keep_all_kinds_of_files_and_attributes(tmp_path: Path) -> None:

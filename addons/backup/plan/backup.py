@@ -121,6 +121,11 @@ def _start(backup: Backup, work: Workspace, phase: Phase) -> None:
     for other in work.observed.backups:
         if other.metadata.uid != backup.metadata.uid and other.status.phase in (Phase.RUNNING, Phase.DELETING):
             raise Waiting(f"waiting for the backup {other.metadata.name}")
+    first = next(
+        (each for each in work.observed.backups if each.status.phase in ACTIVE and not is_terminating(each)), backup
+    )
+    if phase is Phase.RUNNING and first.metadata.uid != backup.metadata.uid:
+        raise Waiting(f"waiting for the backup {first.metadata.name}")
     for restore in work.observed.restores if phase is Phase.DELETING else ():
         if restore.spec.repository == backup.spec.repository and restore.status.phase in ACTIVE:
             raise Waiting(f"waiting for the restore {restore.metadata.name}")

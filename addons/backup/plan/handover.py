@@ -21,7 +21,7 @@ from addons.backup.plan.workspace import Workspace, new_claim
 from addons.backup.protocol import Manifests
 
 EXISTS = "exists and is never overwritten; replace its data with --in-place, or restore it under another name"
-# The manifests in the backup, and those of the claims and pods that a restore in place deletes.
+# The manifests in the backup, and the claims and pods that a restore in place deletes.
 SAVED = "saved"
 REPLACED = "replaced"
 

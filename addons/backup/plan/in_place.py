@@ -22,7 +22,7 @@ from steersman.rules.recreation import fields
 from steersman.rules.recreation.claim_users import is_running_job
 from steersman.rules.recreation.manifest import Manifest, owners_of
 from steersman.rules.volumes.local_volumes import DEFAULT_KEEP_HOURS, DRIVER, KEEP_HOURS, keep_hours
-from steersman.rules.volumes.persistent_volumes import UNDO_OF, ClaimKey
+from steersman.rules.volumes.persistent_volumes import UNDO_OF, ClaimKey, nodes_of_volume
 
 from addons.backup.model import Claim, ItemPhase, Restore, RestoreSpec, Step, StepFailed
 from addons.backup.plan import handover
@@ -91,6 +91,10 @@ def prepare(restore: Restore, work: Workspace) -> None:
     manifests = handover.claim_manifests(handover.kept_manifests(work, handover.SAVED), replaced)
     for claim in claims:
         handover.check_reachable(work, claim)
+        nodes = nodes_of_volume(observed.volumes[claim.volume_name], observed.nodes.values())
+        if not restore.spec.node_selector and all(each.spec.unschedulable for each in nodes):
+            node = nodes[0].metadata.name
+            raise StepFailed(f"the data for {claim} is on node {node}, where no pod can start; steer uncordon {node}")
         work.do(
             Create(
                 (handover.target_of(restore, claim, manifests),), dry_run=True, replaces=claim.key in observed.claims

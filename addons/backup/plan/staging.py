@@ -74,7 +74,11 @@ def recover(work: Workspace, claim: Claim) -> None:
     wanted.metadata.annotations[UNDO_OF] = claim.undo_of
     found = work.ensure(wanted, work.volume_name(claim), step_of(claim), claim.namespace)
     if found.status.phase != "Bound":
-        cause = work.observed.warnings.get(found.metadata.uid, "its node has not released it")
+        for name, volume in work.observed.volumes.items():
+            if volume.spec.claim_ref.uid == claim.undo_of and (state := work.observed.lost_node_of(name)):
+                raise StepFailed(f"the replaced data is in the volume {name}, and {state}; start it, and retry")
+        # The further sentences of the event advise the owner of a claim, and this one is temporary.
+        cause = work.observed.warnings.get(found.metadata.uid, "its node has not released it").partition(". ")[0]
         raise work.waiting_for(f"the deleted data: {cause}", limit_s=RECOVERY_S)
     work.set_claims(replace(claim, phase=ItemPhase.STAGED, volume_name=found.spec.volume_name))
 

@@ -72,7 +72,8 @@ def summary(status: Data) -> list[str]:
     claims, objects = status.get("claims", []), status.get("objects", {})
     done = sum(each["phase"] == "Completed" for each in claims)
     count = objects.get("saved", objects.get("restored", 0))
-    lines = [f"{status['phase']}: objects: {count}, claims: {done}, data: {status.get('size', '0B')}"]
+    size = "" if any("undoOf" in each for each in claims) else f", data: {status.get('size', '0B')}"
+    lines = [f"{status['phase']}: objects: {count}, claims: {done}{size}"]
     for claim in claims:
         subject = f"claim {claim['namespace']}/{claim['name']}"
         if claim["phase"] in ("Skipped", "Failed"):

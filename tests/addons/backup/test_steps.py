@@ -102,7 +102,9 @@ def test_the_result_of_a_mover_of_another_release_is_not_trusted():
     assert (status.phase, "finish the upgrade" in status.message) == (Phase.FAILED, True)
 
 
-@pytest.mark.parametrize(("other", "own"), [("Running", "Pending"), ("Deleting", "Pending"), ("Failed", "Running")])
+@pytest.mark.parametrize(
+    ("other", "own"), [("Running", "Pending"), ("Deleting", "Pending"), ("Pending", "Pending"), ("Failed", "Running")]
+)
 def test_one_backup_writes_to_a_repository_at_a_time(other, own):
     observed = replace(CLUSTER, backups=[run(BackupSpec("main"), "2", phase=Phase(other))])
     assert phases(backup.plan(run(BackupSpec("main"), phase=Phase.NEW), observed)) == own
@@ -235,6 +237,10 @@ def test_a_quota_that_would_refuse_the_new_claim_is_found_beforehand(used, phase
     quota.spec.hard["persistentvolumeclaims"] = "1"
     quota.status.used["persistentvolumeclaims"] = used
     assert replacing(Step.PREPARE, quotas=[quota]).status.phase == phase
+
+
+def test_no_pod_is_stopped_for_data_on_a_cordoned_node():
+    assert "steer uncordon" in replacing(Step.PREPARE, nodes={"up": Node(spec={"unschedulable": True})}).status.message
 
 
 def test_a_running_job_is_not_stopped():

@@ -47,7 +47,7 @@ class Member(NamedTuple):
         )
 
     def stands_for(self, entry: Entry) -> bool:
-        """Return whether type and size are those of an entry."""
+        """Return whether type and size match an entry."""
         return self.file_type == stat.S_IFMT(entry.mode) and self.size == entry.size
 
 

@@ -50,7 +50,7 @@ class Entry(NamedTuple):
 
     @property
     def is_archived(self) -> bool:
-        """Whether `restic dump` has files of this type."""
+        """True if `restic dump` has files of this type."""
         return stat.S_IFMT(self.mode) in (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK)
 
 
