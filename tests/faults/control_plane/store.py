@@ -185,7 +185,8 @@ class QuietStorage(EtcdStorage):
                 if self._store.is_settled and not prefix.startswith(CHANGING):
                     break
         requested = asyncio.Event()
-        progress_request.send = requested.set
+        if progress_request is not None:
+            progress_request.send = requested.set
         while True:
             requested.clear()
             yield StorageBatch([], self._store.committed.state_machine.keyspace.revision)
