@@ -88,7 +88,7 @@ def published(driver: Driver, volume: str, capability: csi.VolumeCapability | No
         yield staged.target
     finally:
         staged.end()
-        # This also ends the mount in namespaces that copied ours, such as those of a lab that started meanwhile.
+        # This also ends the mount in namespaces that copied ours, as a lab does when it starts.
         if staged.staging.exists():
             staged.staging.rmdir()
 

@@ -33,7 +33,7 @@ from addons.backup.model import (
     Step,
     StepFailed,
 )
-from addons.backup.plan import handover, in_place, placement, staging
+from addons.backup.plan import handover, in_place, placement, staged_volumes
 from addons.backup.plan.claims import claim_keys, claims_to_restore, enlarged, grouped, next_group, outcome
 from addons.backup.plan.values import Managed, Needs, Observed, Plan
 from addons.backup.plan.workspace import Waiting, Workspace, step_label, step_of
@@ -57,7 +57,7 @@ def plan(restore: Restore, observed: Observed) -> Plan:
     work = Workspace(restore, observed)
     if restore.status.phase in FINISHED:
         for claim in restore.status.claims if restore.spec.in_place else ():
-            staging.release(work, claim)
+            staged_volumes.release(work, claim)
         work.delete_temporary(lambda _: False)
         return work.plan()
     work.delete_temporary(_needed_by(restore))
@@ -94,7 +94,7 @@ def _needed_by(restore: Restore) -> Callable[[Managed], bool]:
         pods = {str(status.step)}
     else:
         # Movers that are done hold the places of the pods for which they stand.
-        pods = volumes if restore.spec.verify is None else pending | set(map(staging.check_step, staged))
+        pods = volumes if restore.spec.verify is None else pending | set(map(staged_volumes.check_step, staged))
     return lambda obj: isinstance(obj, ConfigMap) or step_label(obj) in (pods if isinstance(obj, Pod) else volumes)
 
 
@@ -172,7 +172,7 @@ def _checked(restore: Restore, claim: Claim, index: MoverResult, observed: Obser
             claim = replace(claim, storage_class_name=selection.storage_class_name)
     has_class = claim.storage_class_name in (*observed.storage_classes, *index.storage_classes)
     if spec.verify is not None:
-        return staging.as_scratch(claim, observed)
+        return staged_volumes.as_scratch(claim, observed)
     if namespace in observed.namespaces and is_terminating(observed.namespaces[namespace]):
         problem = f"the namespace {namespace} is being deleted; retry when it is gone"
     elif namespace not in observed.namespaces and index.objects is None:
@@ -209,13 +209,13 @@ def _fill_volumes(restore: Restore, work: Workspace) -> None:
         raise StepFailed(outcome(restore.status)[1])
     if spec.verify is not None and (group := next_group(claims, ItemPhase.STAGED)):
         with work.failing_only(group):
-            staging.check(spec.verify, work, group)
+            staged_volumes.check(spec.verify, work, group)
     elif group := next_group(claims, ItemPhase.PENDING):
         with work.failing_only(group):
             if spec.backup:
-                staging.fill(restore, work, group)
+                staged_volumes.fill(restore, work, group)
             else:
-                staging.recover(work, group[0])
+                staged_volumes.recover(work, group[0])
     elif spec.verify is not None:
         work.finish(*outcome(work.status))
     elif spec.in_place:
