@@ -23,7 +23,7 @@ PREVIOUS=$TARGET.previous
 COMMAND=/usr/local/bin/steer
 LOCK=packaging/install.lock
 SOURCES="LICENSE README.md pyproject.toml packaging proto tools examples sdk cli \
-store apiserver scheduler controllers nodeagent netproxy component_base addons host lab"
+store apiserver scheduler controllers nodeagent netproxy component_base addons host lab operations"
 PYTHON=${PYTHON:-/usr/bin/python3}
 
 fail() {

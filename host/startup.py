@@ -12,14 +12,15 @@ from steersman import errors
 from steersman.client import Api, connect
 from steersman.core.v1 import Node
 
+from component_base import registries
+from component_base.registries import Registries
 from host import certificates, settings
 from host.deadline import Deadline, wait_for
 from host.errors import ClusterError
 from host.plan import identities
 from host.plan.identities import IdentityFile
 from host.progress import Progress
-from host.runtime import containerd, registries
-from host.runtime.registries import Registries
+from host.runtime import containerd
 from host.services import manager, readiness
 from host.services.manager import ServiceManager
 from host.services.pods import PodServices

@@ -15,11 +15,11 @@ from dataclasses import replace
 
 from steersman.server.pki import write_private
 
+from component_base import registries
+from component_base.registries import Registries, Tls
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
 from host.plan.common_flags import python, tls
-from host.runtime import registries
-from host.runtime.registries import Registries, Tls
 from host.services.program import Program
 from lab.layout import Lab
 

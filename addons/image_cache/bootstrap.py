@@ -14,7 +14,7 @@ from addons.image_cache.images import Images
 from addons.image_cache.pushed import PushedImages
 from addons.image_cache.server import ImageServer
 from addons.image_cache.upstream import Upstream
-from host.runtime.registries import Registries, RegistriesError, read
+from component_base.registries import Registries, RegistriesError, read
 
 GIGABYTE = 1 << 30
 

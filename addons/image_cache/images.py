@@ -12,7 +12,7 @@ from addons.image_cache.blobs import Blob, BlobCache
 from addons.image_cache.pushed import PushedImages
 from addons.image_cache.references import NotFound, Reference
 from addons.image_cache.upstream import Unreachable, Upstream
-from host.runtime.registries import is_loopback
+from component_base.registries import is_loopback
 
 
 class Images:

@@ -14,7 +14,7 @@ from urllib.request import HTTPSHandler, OpenerDirector, Request, build_opener
 import structlog
 
 from addons.image_cache.references import MANIFEST_TYPES, NotFound, Reference
-from host.runtime.registries import Credentials, Endpoint, Registries, Tls
+from component_base.registries import Credentials, Endpoint, Registries, Tls
 
 TIMEOUT_S = 30.0
 

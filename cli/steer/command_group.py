@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from steer.interrupts import raise_on_interrupt
-from steer.main import COMMANDS, GROUP, OTHERS, SECTIONS
+from steer.main import COMMANDS, GROUP, MOVED_ENTRY_POINTS, OTHERS, SECTIONS
 from steer.selection import discovery
 
 if TYPE_CHECKING:
@@ -110,10 +110,10 @@ class LazyGroup(click.Group):
 
             if closest(name, self.list_commands(click.get_current_context())) is not None:
                 return None
-        from importlib.metadata import entry_points
+        from importlib.metadata import EntryPoint, entry_points
 
         for found in entry_points(group=GROUP, name=name):
-            loaded: click.Command = found.load()
+            loaded: click.Command = EntryPoint(name, MOVED_ENTRY_POINTS.get(found.value, found.value), GROUP).load()
             # These commands change this machine, and undo what an interrupt leaves half done.
             raise_on_interrupt()
             return loaded

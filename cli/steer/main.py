@@ -73,6 +73,10 @@ COMMANDS: dict[str, tuple[str, str]] = {
 }
 # Commands of the server distribution, installed as entry points of this group.
 GROUP = "steersman.commands"
+# An editable installation keeps the entry points of the commit at which it was made. These have moved since.
+MOVED_ENTRY_POINTS = {
+    "store.maintenance.cli:store": "operations.commands.store:store",
+}
 OTHERS: dict[str, str] = {
     "addons": "List, enable and disable addons: ingress, metrics, dashboard, kube-api, backup",
     "backup": "Save the objects and keys of a cluster, without volume data",

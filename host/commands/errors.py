@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from steer.errors import CommandError, report_errors
 from steersman._base.mount_table import StillMounted
 
+from component_base.registries import RegistriesError
 from host.errors import ClusterError
 
 
@@ -19,5 +20,5 @@ def explained() -> Iterator[None]:
             yield
         except ClusterError as error:
             raise CommandError(f"{error.heading}{error}") from error
-        except StillMounted as error:
+        except (StillMounted, RegistriesError) as error:
             raise CommandError(str(error)) from error

@@ -12,13 +12,13 @@ from dataclasses import replace
 from steer.errors import CommandError
 from steersman.rules.nodes.reserved_names import is_reserved
 
+from component_base import registries
 from host import addresses, requirements
 from host.addons import catalog
 from host.doctor import machine_checks
 from host.doctor.machine_checks import Needs
 from host.plan.cluster_settings import ClusterSettings
 from host.requirements import KERNEL_TRIALS, RequirementsMissing
-from host.runtime import registries
 from host.settings import HOME, PKI, REGISTRIES
 
 NODE_PORTS = {10250: "node agent", 10255: "node agent", 10249: "proxy", 10256: "proxy"}

@@ -22,6 +22,7 @@ from steersman.clock import from_timestamp
 from steersman.core.v1 import Node
 from steersman.server.pki import alternative_names, new_key, signing_request, write_private
 
+from component_base import registries
 from component_base.certificates.certificate_manager import API_CLIENT, KUBELET_CLIENT, KUBELET_SERVING
 from component_base.certificates.certificate_requests import RequestRefusedError, request_identity
 from host import self_hosting, settings, startup
@@ -32,7 +33,6 @@ from host.membership.join_token import JoinToken, point
 from host.membership.store_members import StoreMembers
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
-from host.runtime import registries
 from host.settings import PKI, REGISTRIES, MachineSettings
 from host.startup import StartFailed
 

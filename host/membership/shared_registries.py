@@ -19,7 +19,7 @@ from steersman.client import Api
 from steersman.core.v1 import Secret
 from steersman.manifests import files
 
-from host.runtime import registries
+from component_base import registries
 
 ACCESS = Path(__file__).parent / "join_access.yaml"
 NAMESPACE, MANAGER = "kube-system", "steer-init"

@@ -24,10 +24,10 @@ from urllib.parse import urlsplit
 from steersman._base import atomic_file, file_tree
 from steersman.server.pki import write_private
 
+from component_base.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, Registries, Tls
 from host.machine import Machine
 from host.plan.node import Runtime
 from host.runtime import archives, images
-from host.runtime.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, Registries, Tls
 from host.subprocesses import CommandFailed, run
 
 CNI_BINARIES = Path("/usr/lib/cni")

@@ -160,8 +160,8 @@ def _move_store(lab: Lab, settings: ClusterSettings, wanted: ClusterSettings, pr
 
 def _checked(values: dict[str, Any]) -> dict[str, Any]:
     """Return the values of flags after the checks that look at this computer, with the text of `--registries`."""
+    from component_base import registries
     from host.addons import catalog
-    from host.runtime import registries
     from lab import gateway
     from lab.commands.addons import check_packages
 

@@ -17,12 +17,12 @@ from ipaddress import IPv4Address
 from pathlib import Path
 
 from component_base.certificates import renewal
+from component_base.registries import Registries
 from host.machine import Machine
 from host.plan import node as node_plan
 from host.plan.cluster_settings import INIT, ClusterSettings
 from host.plan.node import Node
 from host.runtime import containerd
-from host.runtime.registries import Registries
 from host.services import supervisor
 from host.services.program import Program
 from host.subprocesses import CommandFailed

@@ -1,1 +1,1 @@
-"""Compaction, space quota, backup and restore, with their command line."""
+"""Compaction, space quota, backup and restore."""

@@ -6,11 +6,14 @@ this computer's. There is no systemd on them. Nothing leads out of their network
 
 from __future__ import annotations
 
+import configparser
 import os
 import secrets
 import shutil
 import subprocess
 import sys
+import sysconfig
+import tomllib
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -33,10 +36,12 @@ PACKAGES = (
     "lab",
     "netproxy",
     "nodeagent",
+    "operations",
     "scheduler",
     "sdk",
     "store",
 )
+ENTRY_POINTS = Path("cli/steersman_server-0.dist-info/entry_points.txt")
 PREFIX = "198.18.2"
 SWITCH = f"{PREFIX}.254"
 # Folders that each computer has for itself, by the names of their copies.
@@ -143,6 +148,10 @@ class Computer:
         """Replace Steersman's code by that of another build, as pip does. Running services keep theirs."""
         for package in (each for each in PACKAGES if (build / each).exists()):
             assert self.run("mount", "--bind", str(build / package), str(ROOT / package)).code == 0
+        [installed] = Path(sysconfig.get_path("purelib")).glob("steersman_server-*.dist-info/entry_points.txt")
+        self.run("umount", str(installed))
+        if (build / ENTRY_POINTS).exists():
+            assert self.run("mount", "--bind", str(build / ENTRY_POINTS), str(installed)).code == 0
 
     def cut_power(self) -> None:
         """End all processes at once."""
@@ -164,7 +173,20 @@ def earlier_build(folder: Path, commit: str = "") -> Path:
     run(*git, "archive", "--output", archive, commit)
     run("tar", "-xf", archive, "-C", folder)
     run(sys.executable, folder / "tools" / "generate.py", timeout_s=300)
+    _write_entry_points(folder)
     return folder
+
+
+def _write_entry_points(build: Path) -> None:
+    """Give a build its own entry points. They hide the installed ones wherever its `cli` comes first in the path."""
+    project = build / "packaging" / "server" / "pyproject.toml"
+    if project.exists():
+        groups = configparser.ConfigParser()
+        groups.read_dict(tomllib.loads(project.read_text())["project"]["entry-points"])
+        (build / ENTRY_POINTS).parent.mkdir()
+        (build / ENTRY_POINTS).with_name("METADATA").write_text("Name: steersman-server\nVersion: 0\n")
+        with (build / ENTRY_POINTS).open("w") as file:
+            groups.write(file)
 
 
 def copy_current_build(folder: Path) -> Path:

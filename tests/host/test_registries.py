@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from component_base import registries
+from component_base.registries import ALL, Credentials, RegistriesError, Tls
 from host.machine import Machine
-from host.runtime import containerd, registries
-from host.runtime.registries import ALL, Credentials, RegistriesError, Tls
+from host.runtime import containerd
 
 FULL = """
 mirrors:

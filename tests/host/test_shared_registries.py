@@ -8,9 +8,9 @@ from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import Node, Secret
 
+from component_base import registries
 from host.membership import shared_registries as shared
 from host.membership.tokens import CONTROL_PLANE
-from host.runtime import registries
 from tests.support.apiserver.credentials import becomes_allowed, bootstrap_token
 from tests.support.apiserver.server import Served
 from tests.support.apiserver.server import api as api

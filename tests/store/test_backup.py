@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from store.maintenance.cli import store as commands
+from operations.commands.store import store as commands
 from tests.store.client import Client
 from tests.store.process import StoreProcess, free_port
 

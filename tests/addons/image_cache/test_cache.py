@@ -23,7 +23,7 @@ from addons.image_cache.pushed import PushedImages
 from addons.image_cache.references import MANIFEST_TYPE
 from addons.image_cache.server import ImageServer
 from addons.image_cache.upstream import Upstream
-from host.runtime import registries
+from component_base import registries
 
 LAYER = b"layer" * 1_000_000
 MANIFEST = json.dumps({"schemaVersion": 2, "layers": []}).encode()

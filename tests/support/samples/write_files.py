@@ -73,7 +73,8 @@ def filled_store(data, *, with_snapshot=False, with_lease=True):
             if with_snapshot:
                 call("Maintenance/Defragment", pb.DefragmentRequest())
             call("KV/Txn", pb.TxnRequest(success=[{"request_put": {"key": b"binary", "value": b"\x00\xff"}}]))
-        commands = importlib.import_module("store.commands" if IS_FIRST_RELEASE else "store.maintenance.cli").store
+        later = "operations.commands.store" if (CHECKOUT / "operations").exists() else "store.maintenance.cli"
+        commands = importlib.import_module("store.commands" if IS_FIRST_RELEASE else later).store
         yield lambda *words: commands.main([f"--endpoint={url}", *map(str, words)], standalone_mode=False)
     finally:
         process.kill()

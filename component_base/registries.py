@@ -8,7 +8,7 @@
         auth: {username: robot, password: secret}
         tls: {ca_file: /etc/ssl/example.crt}
 
-`containerd.configure` applies it to a node.
+`host.runtime.containerd.configure` applies it to a node.
 """
 
 from __future__ import annotations
@@ -25,8 +25,6 @@ from urllib.parse import urlsplit
 
 from steersman._yaml.text import SyntaxProblem, Unquoted, UnreadableText, load, read_file
 
-from host.errors import ClusterError
-
 # In `mirrors`: every registry without an entry of its own.
 ALL = "*"
 DOCKER_HUB, DOCKER_HUB_HOST = "docker.io", "registry-1.docker.io"
@@ -37,7 +35,7 @@ _PATH = re.compile(r"[-A-Za-z0-9._~/]*")
 _T = TypeVar("_T")
 
 
-class RegistriesError(ClusterError, ValueError):
+class RegistriesError(ValueError):
     """A configuration of registries is invalid. The message names the file, the key and the remedy."""
 
 

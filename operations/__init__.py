@@ -1,0 +1,1 @@
+"""Operation of a cluster that exists, however its machines were provided."""
