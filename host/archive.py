@@ -27,6 +27,14 @@ class BackupError(ClusterError):
     """A backup cannot be made or read; the message names the file."""
 
 
+def check_new(file: Path) -> None:
+    """Raise OSError if a file exists, or its directory does not."""
+    if file.exists():
+        raise FileExistsError(f"{file} already exists")
+    if not file.absolute().parent.is_dir():
+        raise FileNotFoundError(f"{file.parent} is not a directory")
+
+
 def write(file: Path, parts: Mapping[str, Path], check: Callable[[Path], object]) -> int:
     """Write an archive; return its size. It appears under its name once `check` has read it.
 
@@ -38,10 +46,7 @@ def write(file: Path, parts: Mapping[str, Path], check: Callable[[Path], object]
     Raises:
         OSError: the file cannot be written, or exists.
     """
-    if file.exists():
-        raise FileExistsError(f"{file} already exists")
-    if not file.absolute().parent.is_dir():
-        raise FileNotFoundError(f"{file.parent} is not a directory")
+    check_new(file)
     # It contains the keys of the cluster.
     with atomic_file.writing(file, mode=atomic_file.PRIVATE, replace=False) as output:
         header = {"comment": f"{VERSION_PREFIX}{formats.BACKUP.version}"}

@@ -17,5 +17,5 @@ process removes everything except its files.
     drivers/         `steer lab`: one interface for namespaces, virtual machines and ssh
     qemu/, uml/      virtual machines, and in virtual/ the parts that they share
     remote/          clusters of machines that ssh reaches
-    commands/        `steer up`, `down`, `status`, `node`, `image`, `certificates`
+    commands/        `steer up` and `steer lab`; `operations/` has the commands for clusters that exist
 """

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
+from collections.abc import Sequence
+
 from steersman.client import connect
 
 from host.addons import catalog, kube_api, objects
 from host.addons.catalog import AddonSettings
 from host.plan.cluster_settings import ClusterSettings
+from host.progress import Progress
+from host.requirements import RequirementsMissing
 from lab.certificates import admin_context
 from lab.layout import Lab
 
@@ -27,3 +32,18 @@ async def write_objects(lab: Lab, before: ClusterSettings, now: ClusterSettings)
     async with connect(admin_context(lab)) as api:
         await objects.write(api, catalog.initial_objects(wanted), catalog.objects(former), catalog.objects(wanted))
         await objects.publish_kube_api(api, before.addons, now.addons)
+
+
+def check_packages(names: Sequence[str]) -> None:
+    """Raise RequirementsMissing if this computer lacks packages of addons."""
+    if missing := catalog.missing_packages(names):
+        raise RequirementsMissing(missing)
+
+
+def update_objects(
+    lab: Lab, before: ClusterSettings, now: ClusterSettings, progress: Progress, runner: asyncio.Runner
+) -> None:
+    """Run `write_objects` as a step of a command, if there are any."""
+    if has_objects(lab, before) or has_objects(lab, now):
+        with progress.step("objects of the addons"):
+            runner.run(write_objects(lab, before, now))

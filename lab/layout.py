@@ -15,6 +15,7 @@ from host.plan.common_flags import APISERVER_PORT
 ROOT_VARIABLE = "STEERSMAN_LAB_ROOT"
 ROOT = Path("/var/lib/steersman/lab")
 NAME = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,20}[a-z0-9])?")
+DEFAULT_NAME = "lab"
 NODES_MAX = 32
 CONTROL_PLANES = (1, 3, 5)
 
@@ -35,6 +36,11 @@ class LayoutError(ClusterError, ValueError):
     """The name or size of the lab is invalid."""
 
 
+def base_directory() -> Path:
+    """Return the directory of all labs."""
+    return Path(os.environ.get(ROOT_VARIABLE) or ROOT)
+
+
 def address_ipv6(machine: Machine) -> IPv6Address:
     """Return a machine's IPv6 address on the fabric, if the lab has both IP families."""
     return FABRIC_NETWORK_IPV6[int(machine.address) - int(FABRIC_NETWORK[0])]
@@ -46,7 +52,7 @@ class Lab:
 
     name: str
     count: int = 3
-    base: Path = field(default_factory=lambda: Path(os.environ.get(ROOT_VARIABLE) or ROOT))
+    base: Path = field(default_factory=base_directory)
     control_planes: int = 1
 
     def __post_init__(self) -> None:

@@ -75,6 +75,15 @@ COMMANDS: dict[str, tuple[str, str]] = {
 GROUP = "steersman.commands"
 # An editable installation keeps the entry points of the commit at which it was made. These have moved since.
 MOVED_ENTRY_POINTS = {
+    "lab.commands.addons:addons": "operations.commands.addons:addons",
+    "lab.commands.backup:backup": "operations.commands.backup:backup",
+    "lab.commands.certificates:certificates": "operations.commands.certificates:certificates",
+    "lab.commands.doctor:doctor": "operations.commands.doctor:doctor",
+    "lab.commands.cluster:down": "operations.commands.down:down",
+    "lab.commands.image:image": "operations.commands.image:image",
+    "lab.commands.cluster:node": "operations.commands.node:node",
+    "lab.commands.backup:restore": "operations.commands.backup:restore",
+    "lab.commands.cluster:status": "operations.commands.status:status",
     "store.maintenance.cli:store": "operations.commands.store:store",
 }
 OTHERS: dict[str, str] = {

@@ -3,41 +3,36 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import click
-from steer.errors import CommandError
 
 if TYPE_CHECKING:
     from host.progress import Progress
     from host.settings import MachineSettings
 
 
-def _control_plane() -> MachineSettings | None:
-    """Return the settings of this machine; None if it is not part of a cluster."""
-    from host import settings
+def show(states: Mapping[str, str]) -> None:
+    """Print the table of all addons, given the states of the enabled ones."""
+    from steer.output import printers
 
-    known = settings.read()
-    if known is not None and not known.is_control_plane:
-        raise CommandError("this machine is not a control plane; run steer addons on one")
-    return known
+    from host.addons.catalog import ADDONS, BUILT_IN
+
+    rows = [[addon.name, states.get(addon.name, "disabled"), addon.summary] for addon in ADDONS.values()]
+    rows += [[each, "always", summary] for each, summary in BUILT_IN.items()]
+    click.echo(printers.format_table(["NAME", "STATE", "DESCRIPTION"], rows))
 
 
-def read_states() -> dict[str, str] | None:
-    """Return the states of the enabled addons by name; None if this machine is not part of a cluster.
+def read_states(known: MachineSettings) -> dict[str, str]:
+    """Return the states of the enabled addons by name.
 
     Raises:
-        CommandError: this machine is a node.
         ApiError: the cluster does not answer.
     """
     from steersman.client import connect
 
     from host.addons import cluster
-
-    known = _control_plane()
-    if known is None:
-        return None
 
     async def read() -> dict[str, str]:
         async with connect(known.client("admin")) as api:
@@ -48,27 +43,20 @@ def read_states() -> dict[str, str] | None:
     return asyncio.run(read())
 
 
-def change(enable: Sequence[str] = (), disable: Sequence[str] = ()) -> bool:
-    """Enable and disable addons on all control planes; return False if this machine is not part of a cluster.
+def change(known: MachineSettings, enable: Sequence[str] = (), disable: Sequence[str] = ()) -> None:
+    """Enable and disable addons on all control planes.
 
     Raises:
-        CommandError: this machine is a node.
         AddonError: the objects of an addon were not accepted.
         RequirementsMissing: packages are missing, or ports are in use. Nothing has been changed.
         ApiError: the cluster does not answer.
     """
-    from steersman.server import logs
 
     from host import lock
     from host.progress import Progress
 
-    known = _control_plane()
-    if known is None:
-        return False
-    logs.configure("steer", level="error")
     with lock.exclusive("steer addons"), asyncio.Runner() as runner:
         apply(known, Progress(), runner, enable, disable)
-    return True
 
 
 def apply(

@@ -5,25 +5,16 @@ from __future__ import annotations
 import time
 
 import click
+from steer.columns import cells
+from steer.output import printers
+
+from host import address_change, startup
+from host.membership.store_alarms import read_alarms
+from host.settings import PKI, MachineSettings
 
 
-def show_services() -> bool:
-    """Print the services of this machine; return False if it is not part of a cluster.
-
-    Raises:
-        SettingsError: its settings are damaged.
-        SystemExit: a service does not run, the store has an alarm, or the address of the computer has changed.
-    """
-    from steer.columns import cells
-    from steer.output import printers
-
-    from host import address_change, settings, startup
-    from host.membership.store_alarms import read_alarms
-    from host.settings import PKI
-
-    known = settings.read()
-    if known is None:
-        return False
+def show_services(known: MachineSettings) -> bool:
+    """Print the services of this machine, and its problems with their remedies; return whether it is healthy."""
     services = startup.service_manager(known)
     states = services.states()
     role = "control plane and node" if known.is_control_plane else "node"
@@ -42,11 +33,11 @@ def show_services() -> bool:
     click.echo(printers.format_table(["SERVICE", "STATE", "FOR", "LOG"], rows))
     if problem := address_change.describe(known):
         click.echo(f"\nerror: {problem}", err=True)
-        raise SystemExit(1)
+        return False
     if known.is_control_plane and (alarms := read_alarms([known.address], PKI)):
         click.echo("\n" + "\n".join(alarms), err=True)
-        raise SystemExit(1)
+        return False
     if not states or not all(state.pid for state in states):
         click.echo("\nSome services are not running; steer start starts them.", err=True)
-        raise SystemExit(1)
+        return False
     return True

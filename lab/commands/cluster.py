@@ -1,12 +1,10 @@
-"""`steer up`, `steer down`, `steer status`, `steer node`."""
+"""`steer up`."""
 
 from __future__ import annotations
 
 import asyncio
-import os
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -19,18 +17,18 @@ from host.commands.admin import config_path
 from host.commands.errors import explained
 from host.commands.setting_options import given, setting_options
 from host.plan.cluster_settings import UP, ClusterSettings
-from lab.commands.target import NAME, Form, is_local, target_option
+from lab.layout import DEFAULT_NAME
 
 if TYPE_CHECKING:
     from host.progress import Progress
-    from lab.drivers.driver import Driver
-    from lab.drivers.netns import NetnsDriver
     from lab.layout import Lab
 
 NODES = 3
 
 
-name_option = click.option("--name", default=NAME, show_default=True, metavar="NAME", help="Name of the cluster.")
+name_option = click.option(
+    "--name", default=DEFAULT_NAME, show_default=True, metavar="NAME", help="Name of the cluster."
+)
 
 
 @click.command(
@@ -80,7 +78,7 @@ def up(
     from host.commands.admin import explain_sudo
     from host.progress import Progress
     from lab import preflight, registry, state_file
-    from lab.commands.addons import write_objects
+    from lab.addons import update_objects
     from lab.down import take_down
     from lab.drivers import virtual
     from lab.layout import Lab
@@ -112,7 +110,7 @@ def up(
                 changes = bring_up(lab, settings, config, progress, runner)
                 before = ClusterSettings() if known is None else known[1]
                 if before.addons != settings.addons or changes.is_upgrade:
-                    write_objects(lab, before, settings, progress, runner)
+                    update_objects(lab, before, settings, progress, runner)
                 if known is not None and not settings.cloud:
                     runner.run(_remove_cloud(lab))
             took = time.monotonic() - progress.started
@@ -163,7 +161,7 @@ def _checked(values: dict[str, Any]) -> dict[str, Any]:
     from component_base import registries
     from host.addons import catalog
     from lab import gateway
-    from lab.commands.addons import check_packages
+    from lab.addons import check_packages
 
     catalog.check_names(values.get("addons", ()))
     check_packages(values.get("addons", ()))
@@ -246,7 +244,7 @@ def _demo(lab: Lab, progress: Progress, runner: asyncio.Runner) -> None:
 def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
     from host.commands.admin import steer_command
 
-    chosen = "" if name == NAME else f" --name {name}"
+    chosen = "" if name == DEFAULT_NAME else f" --name {name}"
     steps = [
         ("get pods -A -o wide", "list pods with their nodes"),
         *(
@@ -267,132 +265,3 @@ def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
     width = max(len(words) for words, _ in steps)
     for words, why in steps:
         click.echo(f"  {shown} {words:<{width}}   # {why}")
-
-
-@click.command(epilog="\b\nExamples:\n  steer down\n  steer down --name second")
-@target_option(is_destructive=True)
-@click.pass_context
-def down(ctx: click.Context, name: str) -> None:
-    """Stop a cluster and delete it with its network, objects and files.
-
-    Also removes the remains of a crashed cluster. To stop a machine and keep its data, use steer node stop.
-    """
-    from host.progress import Progress
-    from lab import state_file
-    from lab.down import take_down
-    from lab.layout import Lab
-
-    with explained():
-        if os.geteuid() != 0:
-            raise CommandError("steer down must run as root; try sudo")
-        lab = Lab(name)
-        if not state_file.has_remains(lab):
-            click.echo(f"The cluster {name!r} does not exist.")
-            return
-        with state_file.locked(lab), Progress().step(f"deleting the cluster {name!r}"):
-            take_down(lab, config_path(ctx))
-
-
-@click.command(epilog="\b\nExamples:\n  steer status\n  steer status --name second")
-@target_option(Form.INSTALLED)
-@click.pass_context
-def status(ctx: click.Context, name: str) -> None:
-    """Show the services of a local cluster, or of this computer in a larger one, with their states and logs.
-
-    Alarms of the store, such as a full disk, follow. The exit code is 1 if a service is down or there is an alarm.
-    """
-    from host.commands.status import show_services
-
-    with explained():
-        if not is_local(name) and show_services():
-            return
-        shown = driver_of(ctx, name).status()
-        click.echo(shown.text)
-        if not shown.is_healthy:
-            raise SystemExit(1)
-
-
-def driver_of(ctx: click.Context, name: str) -> NetnsDriver:
-    """Return the driver of a local cluster. Raises CommandError if there is none."""
-    from host.progress import Progress
-    from lab.drivers.netns import NetnsDriver
-
-    return NetnsDriver(*existing(name), config_path(ctx), Progress())
-
-
-def existing(name: str) -> tuple[Lab, ClusterSettings]:
-    """Return the cluster of a name.
-
-    Raises:
-        CommandError: there is none.
-    """
-    from lab import state_file
-    from lab.layout import Lab
-
-    known = state_file.read(Lab(name))
-    if known is None:
-        raise CommandError(f"the cluster {name!r} does not exist; steer up starts one")
-    return known
-
-
-@click.group()
-def node() -> None:
-    """Stop, start and enter single machines of a cluster. For more, such as power cuts, see steer lab."""
-
-
-_machine_argument = click.argument("machine", metavar="MACHINE")
-
-
-@node.command(epilog="\b\nExamples:\n  steer node stop n2\n  steer node stop control --name second")
-@_machine_argument
-@target_option(is_destructive=True)
-@click.pass_context
-def stop(ctx: click.Context, machine: str, name: str) -> None:
-    """Stop a machine with all its processes. Its files stay; pods that will not come back are named."""
-    from host.progress import Progress
-
-    with explained():
-        driver = driver_of(ctx, name)
-        with warning_of_lost_pods(ctx, driver, [machine]), Progress().step(f"stopping {machine}"):
-            driver.stop([machine])
-
-
-@contextmanager
-def warning_of_lost_pods(ctx: click.Context, driver: Driver, machines: list[str]) -> Iterator[None]:
-    """Name the pods that suffer from a block that switches machines off, if it succeeds."""
-    from lab import lost_pods
-
-    lines = lost_pods.warnings(driver, machines, config_path(ctx))
-    yield
-    for line in lines:
-        click.echo(line, err=True)
-
-
-@node.command(epilog="\b\nExamples:\n  steer node start n2")
-@_machine_argument
-@target_option()
-@click.pass_context
-def start(ctx: click.Context, machine: str, name: str) -> None:
-    """Start a machine that was stopped."""
-    with explained():
-        for remark in driver_of(ctx, name).start([machine]):
-            click.echo(remark, err=remark.startswith("warning"))
-
-
-@node.command(
-    epilog="""\b
-Examples:
-  steer node shell n2
-  steer node shell n2 -- ip route
-""",
-    context_settings={"ignore_unknown_options": True},
-)
-@_machine_argument
-@click.argument("command", nargs=-1, type=click.UNPROCESSED)
-@target_option()
-@click.pass_context
-def shell(ctx: click.Context, machine: str, command: tuple[str, ...], name: str) -> None:
-    """Run a shell, or COMMAND, in a machine, with its processes, network and files."""
-    with explained():
-        words = driver_of(ctx, name).command(machine, command)
-        os.execvp(words[0], words)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,8 +14,6 @@ from steer.errors import CommandError
 
 from host.commands.admin import config_path
 from host.commands.errors import explained
-from lab.commands.cluster import warning_of_lost_pods
-from lab.commands.target import is_virtual
 
 if TYPE_CHECKING:
     from lab.drivers.description import Description
@@ -59,7 +59,8 @@ def _described(reference: str) -> Description | None:
     return None if description.driver_of(content, file) == description.SSH else description.parse(content, file)
 
 
-def _by_ssh(ctx: click.Context, file: Path) -> SshDriver:
+def ssh_driver(ctx: click.Context, file: Path) -> SshDriver:
+    """Return the driver of the lab in a file that lists machines. Raises DocumentError."""
     from host.progress import Progress
     from lab.drivers.ssh import SshDriver
     from lab.remote import inventory
@@ -113,7 +114,7 @@ def _driver(ctx: click.Context, reference: str) -> Driver:
     logs.configure("steer", level="error")
     described = _described(reference)
     if described is None:
-        return _by_ssh(ctx, Path(reference))
+        return ssh_driver(ctx, Path(reference))
     known = state_file.read(Lab(described.name))
     if known is None and (driver := virtual_driver(ctx, described.name)):
         return driver
@@ -164,7 +165,7 @@ def up(
         if _file_of(lab) is not None and {driver, control_planes, nodes, offline} != {None}:
             raise CommandError(f"{lab} says which machines the lab has; change it there, and leave out the flags")
         if described is None:
-            remote = _by_ssh(ctx, Path(lab))
+            remote = ssh_driver(ctx, Path(lab))
             _say_changes(ctx, remote.name, remote.up(), "added")
             return
         described = replace(
@@ -200,12 +201,15 @@ def up(
         cluster.up.main(words, "steer up", standalone_mode=False, obj=ctx.find_root().obj)
 
 
-def continue_on_control_plane(ctx: click.Context, name: str, *words: str) -> None:
-    """Replace this process by a command of `steer` on a control plane, if the lab has virtual machines."""
-    driver = virtual_driver(ctx, name) if is_virtual(name) else None
-    if driver is not None:
-        command = driver.steer_command(*words)
-        os.execvp(command[0], command)
+@contextmanager
+def warning_of_lost_pods(ctx: click.Context, driver: Driver, machines: list[str]) -> Iterator[None]:
+    """Name the pods that suffer from a block that switches machines off, if it succeeds."""
+    from lab import lost_pods
+
+    lines = lost_pods.warnings(driver, machines, config_path(ctx))
+    yield
+    for line in lines:
+        click.echo(line, err=True)
 
 
 def _say_changes(ctx: click.Context, name: str, machines: list[str], verb: str) -> None:

@@ -14,7 +14,7 @@ from host.subprocesses import run
 from lab.drivers import document
 from lab.drivers.driver import DriverError
 from lab.remote import cluster as clusters
-from lab.remote import firewall, inventory
+from lab.remote import firewall, inventory, known_labs
 from lab.remote.cluster import RemoteCluster, RemoteFailed
 from lab.remote.driver import RemoteDriver
 from lab.remote.inventory import Inventory, RemoteMachine
@@ -35,9 +35,15 @@ class SshDriver(RemoteDriver):
 
     def up(self) -> list[str]:
         """Make the cluster, or add its new machines; return the hosts that were added."""
-        added, context = clusters.bring_up(self._cluster, self._progress)
-        client_config.save(self._config, context)
-        return added
+        outcome = self._bring_up()
+        outcome.check_complete()
+        return outcome.added
+
+    def _bring_up(self) -> clusters.Outcome:
+        outcome = clusters.bring_up(self._cluster, self._progress)
+        client_config.save(self._config, outcome.context)
+        known_labs.remember(self._config, self.name, self._file)
+        return outcome
 
     @override
     def describe(self) -> str:
@@ -114,7 +120,11 @@ class SshDriver(RemoteDriver):
         RemoteCluster(larger).settings(larger.machines[-1])
         document.add_item(self._file, "machines", {"host": host})
         self._cluster = RemoteCluster(larger)
-        self.up()
+        outcome = self._bring_up()
+        if larger.machines[-1] in outcome.unreachable:
+            outcome.check_complete()
+        for message in outcome.unreachable.values():
+            self._progress.warn(message)
         return larger.machines[-1].name
 
     @override
@@ -146,13 +156,13 @@ class SshDriver(RemoteDriver):
         raise self._no_snapshots()
 
     def _no_snapshots(self) -> DriverError:
-        control = self._cluster.inventory.control_planes[0].name
         return DriverError(
             "the disks of machines that ssh reaches cannot be copied; save the cluster with:\n"
-            f"  steer lab ssh {self._file} {control} -- steer backup /root/{self.name}.backup"
+            f"  steer backup --name {self.name} {self.name}.backup"
         )
 
     @override
     def down(self) -> None:
         clusters.take_down(self._cluster, self._progress)
+        known_labs.forget(self._config, self.name)
         client_config.remove(self._config, self.name)

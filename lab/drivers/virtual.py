@@ -195,9 +195,11 @@ class VirtualDriver(LocalDriver, RemoteDriver):
             started = self._boot(self._machines())
             if not self.has_cluster:
                 return started
-            added, context = clusters.bring_up(self._cluster, self._progress)
+            outcome = clusters.bring_up(self._cluster, self._progress)
+            outcome.check_complete()
+            added = outcome.added
             services = {service: self._lab.sockets(service) for service in fabric.PORTS}
-            context = replace(context, server=services["apiserver"], scheduler=services["scheduler"])
+            context = replace(outcome.context, server=services["apiserver"], scheduler=services["scheduler"])
             client_config.save(self._config, context)
             self._wait_until_ready([name for name in started if name not in added], began)
         return sorted({*started, *added})

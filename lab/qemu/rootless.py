@@ -38,9 +38,14 @@ exec sleep infinity >/dev/null 2>&1
 _REMEDY = "or run the command with sudo"
 
 
+def base_of_user() -> Path:
+    """Return the directory of the user's own labs."""
+    return Path(os.environ.get(ROOT_VARIABLE) or Path.home() / ".steer" / "lab")
+
+
 def lab_of_user(name: str) -> Lab:
     """Return the lab with a name in the user's own directory."""
-    return Lab(name, base=Path(os.environ.get(ROOT_VARIABLE) or Path.home() / ".steer" / "lab"))
+    return Lab(name, base=base_of_user())
 
 
 def continue_inside(lab: Lab, arguments: Sequence[str]) -> NoReturn:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import subprocess
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import IO, TypeVar
 
 import steersman
+from steersman._yaml.text import Unquoted, load
 from steersman.config import Context
 
 from host.errors import ClusterError
@@ -21,13 +24,22 @@ from host.subprocesses import CommandFailed, run
 from lab.remote.inventory import Inventory, RemoteMachine
 
 CONNECT_S, COMMAND_S = 10, 600.0
+STATUS_S = 60.0
 AT_ONCE = 8
+# The exit code of ssh for its own errors.
+SSH_FAILED = 255
 
 T = TypeVar("T")
 
 
 class RemoteFailed(ClusterError):
     """A machine cannot be used; the message names it and says why."""
+
+
+def _failure(machine: RemoteMachine, said: str) -> RemoteFailed:
+    # Without the progress that steer shows before its error.
+    reason = said.strip().partition("error: ")[2] or said.strip()
+    return RemoteFailed(f"{machine.host}: {reason or 'failed without output'}")
 
 
 @dataclass(frozen=True)
@@ -61,10 +73,54 @@ class RemoteCluster:
         try:
             return run(*self.command(machine, words), stdin=stdin, timeout_s=COMMAND_S * self.slowness)
         except CommandFailed as error:
-            # Without the progress that steer shows before its error.
-            said = error.output.strip()
-            reason = said.partition("error: ")[2] or said
-            raise RemoteFailed(f"{machine.host}: {reason or 'failed without output'}") from error
+            raise _failure(machine, error.output) from error
+
+    def stream(self, machine: RemoteMachine, words: Sequence[str], output: IO[bytes] | int) -> str:
+        """Run a command on a machine with its output in a file; return its standard error. Raises RemoteFailed."""
+        try:
+            done = subprocess.run(
+                self.command(machine, words),
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.PIPE,
+                text=True,
+                timeout=COMMAND_S * self.slowness,
+            )
+        except subprocess.TimeoutExpired as error:
+            raise _failure(machine, f"timed out after {error.timeout:g} s") from error
+        if done.returncode != 0:
+            raise _failure(machine, done.stderr)
+        return done.stderr
+
+    @property
+    def name_flag(self) -> str:
+        """The flag with which `steer` on a machine acts on this cluster, whatever the context there is."""
+        return f"--name={self.inventory.name}"
+
+    def find_control_plane(self, among: Sequence[RemoteMachine] = ()) -> RemoteMachine:
+        """Return the healthy control plane that answers first, or else any that ssh reaches. Raises RemoteFailed."""
+        controls = among or self.inventory.control_planes
+        if len(controls) == 1:
+            return controls[0]
+        reached = []
+        with ThreadPoolExecutor(len(controls)) as pool, ExitStack() as stack, suppress(TimeoutError):
+            asked = {}
+            for machine in controls:
+                command = self.command(machine, [self.inventory.steer, "status", self.name_flag])
+                quiet = subprocess.DEVNULL
+                process = subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=quiet)
+                stack.callback(process.kill)
+                asked[pool.submit(process.wait)] = machine
+            for answer in as_completed(asked, STATUS_S * self.slowness):
+                if answer.result() == 0:
+                    return asked[answer]
+                if answer.result() != SSH_FAILED:
+                    reached.append(asked[answer])
+        if not reached:
+            names = ", ".join(machine.name for machine in controls)
+            raise RemoteFailed(f"no control plane answers ({names}); see steer status {self.name_flag}")
+        # A machine without services is the quickest to fail.
+        return reached[-1]
 
     def steer(self, machine: RemoteMachine, *words: str, stdin: str = "") -> str:
         """Run `steer` on a machine. Raises RemoteFailed."""
@@ -76,12 +132,19 @@ class RemoteCluster:
         Raises:
             RemoteFailed: it failed on some; the message has all reasons.
         """
-        with ThreadPoolExecutor(AT_ONCE) as pool:
-            waiting = [pool.submit(work, machine) for machine in machines]
-        failures = [str(error) for each in waiting if (error := each.exception()) is not None]
+        results, failures = self.try_each(machines, work)
         if failures:
-            raise RemoteFailed("\n".join(failures))
-        return [each.result() for each in waiting]
+            raise RemoteFailed("\n".join(map(str, failures.values())))
+        return [results[machine] for machine in machines]
+
+    def try_each(
+        self, machines: Sequence[RemoteMachine], work: Callable[[RemoteMachine], T]
+    ) -> tuple[dict[RemoteMachine, T], dict[RemoteMachine, BaseException]]:
+        """Do the same for several machines at once; return the results of some, and the failures of the others."""
+        with ThreadPoolExecutor(AT_ONCE) as pool:
+            waiting = {machine: pool.submit(work, machine) for machine in machines}
+        failures = {machine: error for machine, each in waiting.items() if (error := each.exception()) is not None}
+        return {machine: each.result() for machine, each in waiting.items() if machine not in failures}, failures
 
     def settings(self, machine: RemoteMachine) -> MachineSettings | None:
         """Return the settings of a machine; None if it is in no cluster.
@@ -119,27 +182,54 @@ class RemoteCluster:
         return found
 
 
-def bring_up(cluster: RemoteCluster, progress: Progress) -> tuple[list[str], Context]:
+@dataclass(frozen=True)
+class Outcome:
+    """The result of `bring_up`.
+
+    Attributes:
+        added: the hosts that were added.
+        context: the administrator's client configuration.
+        unreachable: a message for each machine that was left out.
+    """
+
+    added: list[str]
+    context: Context
+    unreachable: dict[RemoteMachine, str]
+
+    def check_complete(self) -> None:
+        """Raise RemoteFailed if a machine was left out."""
+        if self.unreachable:
+            done = f"added {', '.join(self.added)}" if self.added else "nothing was changed"
+            heading = f"{done}; these machines do not answer, so start them and repeat the command:"
+            raise RemoteFailed("\n".join([heading, *self.unreachable.values()]))
+
+
+def bring_up(cluster: RemoteCluster, progress: Progress) -> Outcome:
     """Make a cluster of the machines, or add those that are missing. Idempotent, also after a failure at any point.
 
-    Returns:
-        The hosts that were added, and the administrator's client configuration.
+    Once the cluster exists, machines that do not answer are left out.
 
     Raises:
         RemoteFailed: a machine failed; the others go on.
     """
     inventory = cluster.inventory
     with progress.step(f"asking {len(inventory.machines)} machines"):
-        known = dict(zip(inventory.machines, cluster.on_each(inventory.machines, cluster.settings), strict=True))
+        reached, failures = cluster.try_each(inventory.machines, lambda machine: cluster.run(machine, "true"))
+        known = dict(zip(reached, cluster.on_each(list(reached), cluster.settings), strict=True))
+    unreachable = {machine: str(error) for machine, error in failures.items()}
     complete = [machine for machine, settings in known.items() if settings is not None and settings.is_complete]
+    controls = [machine for machine in complete if machine.has_control_plane]
+    if unreachable and not controls:
+        # They may have the cluster, and steer init would make a second one.
+        raise RemoteFailed("\n".join(unreachable.values()))
     for machine, found in known.items():
         if found is not None and found.version != steersman.__version__:
             progress.warn(
                 f"{machine.host} stays at version {found.version}; steer restart there upgrades it to "
                 f"{steersman.__version__}, control planes first"
             )
-    missing = [machine for machine in inventory.machines if machine not in complete]
-    first = next((machine for machine in inventory.control_planes if machine in complete), inventory.control_planes[0])
+    missing = [machine for machine in known if machine not in complete]
+    first = cluster.find_control_plane(controls) if controls and missing else (controls or inventory.control_planes)[0]
     tokens: list[str] = []
     if first in missing:
         with progress.step(f"{first.host}: the first control plane"):
@@ -162,7 +252,8 @@ def bring_up(cluster: RemoteCluster, progress: Progress) -> tuple[list[str], Con
         with progress.step(f"{len(nodes)} nodes"):
             token = tokens[1] if tokens else _token(cluster, first)
             cluster.on_each(nodes, lambda machine: join(machine, token))
-    return [machine.host for machine in missing], _administrator(cluster, first)
+    context = _administrator(cluster, first, [machine for machine in known if machine.has_control_plane])
+    return Outcome([machine.host for machine in missing], context, unreachable)
 
 
 def _token(cluster: RemoteCluster, first: RemoteMachine, *flags: str) -> str:
@@ -175,19 +266,24 @@ def _tokens_in(said: str) -> list[str]:
     return re.findall(r" join \S+ (\S+)", said)
 
 
-def _administrator(cluster: RemoteCluster, first: RemoteMachine) -> Context:
+def _administrator(cluster: RemoteCluster, first: RemoteMachine, controls: Sequence[RemoteMachine]) -> Context:
     """Return a client configuration that contains its certificates, because their files are on the machines."""
-    controls = cluster.inventory.control_planes
     found = [settings for settings in cluster.on_each(controls, cluster.recorded_settings) if settings is not None]
+    addresses = [settings.address for settings in found]
+    if len(controls) < len(cluster.inventory.control_planes):
+        # The node agent knows the control planes that are off.
+        noted = load(cluster.run(first, "cat", str(PKI / "nodeagent.config")), Unquoted.TEXT)
+        servers = noted["contexts"][noted["current-context"]]["server"].split(",")
+        addresses = list(dict.fromkeys([*addresses, *(server.rpartition(":")[0] for server in servers)]))
     identity = cluster.run(first, "cat", str(PKI / "admin.pem")).encode()
     return Context(
         name=cluster.inventory.name,
-        server=",".join(f"{settings.address}:{APISERVER_PORT}" for settings in found),
+        server=",".join(f"{address}:{APISERVER_PORT}" for address in addresses),
         server_name="apiserver",
         authority=cluster.run(first, "cat", str(PKI / "ca.crt")).encode(),
         certificate=identity,
         key=identity,
-        scheduler=",".join(f"{settings.address}:10259" for settings in found),
+        scheduler=",".join(f"{address}:10259" for address in addresses),
     )
 
 

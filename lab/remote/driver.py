@@ -65,7 +65,7 @@ class RemoteDriver(Driver):
 
         def ask(machine: RemoteMachine) -> tuple[str, bool]:
             try:
-                return self._cluster.steer(machine, "status"), True
+                return self._cluster.steer(machine, "status", self._cluster.name_flag), True
             except RemoteFailed as error:
                 return f"{error}\n", False
 
@@ -76,10 +76,10 @@ class RemoteDriver(Driver):
     def command(self, machine: str, words: Sequence[str], *, has_terminal: bool = False) -> list[str]:
         return self._cluster.command(self._machine(machine), words, has_terminal=has_terminal)
 
-    def steer_command(self, *words: str) -> list[str]:
-        """Return the command line that runs `steer` on a control plane."""
-        inventory = self._cluster.inventory
-        return self._cluster.command(inventory.control_planes[0], [inventory.steer, *words])
+    @property
+    def remote(self) -> RemoteCluster:
+        """Runs commands on the machines."""
+        return self._cluster
 
     @override
     def log_command(self, machine: str, service: str, *, lines: int, follow: bool) -> list[str]:

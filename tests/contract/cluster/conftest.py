@@ -45,6 +45,15 @@ class Cluster:
     control: str
     logs: Path
 
+    @property
+    def name(self):
+        return json.loads(self.lab.read_text()).get("name", "steersman")
+
+    @property
+    def operators(self):
+        """The ways to run `steer`, by the kind of cluster that it finds."""
+        return {"lab": self.run} | ({} if self.manage is self.run else {"installed": self.manage})
+
     def steer(self, *words):
         done = self.run(*words)
         assert done.code == 0, f"steer {' '.join(words)}: {done.out}{done.err}"
@@ -69,6 +78,7 @@ class Cluster:
 @dataclass
 class ComposeCluster(Cluster):
     docker: Docker
+    name = ""
 
     def apply(self, text):
         done = self.docker.steer("apply", "-f", "-", stdin=text)

@@ -7,20 +7,24 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 from steer.errors import CommandError
 from steersman._base import file_tree
 
 from host.commands.errors import explained
-from lab.commands.cluster import existing
-from lab.commands.target import target_option
-
-if TYPE_CHECKING:
-    from host.machine import Machine
-    from host.progress import Progress
-    from lab.layout import Lab
+from host.machine import Machine
+from host.plan.cluster_settings import ClusterSettings
+from host.progress import Progress
+from host.runtime import containerd
+from host.runtime.containerd import LOAD_TIMEOUT_S
+from host.services import supervisor
+from host.subprocesses import run
+from lab.layout import Lab
+from operations.choice import Effect, Kind
+from operations.commands.options import name_option
+from operations.namespace_lab import NamespaceLab
+from operations.resolution import resolve
 
 
 @click.group()
@@ -36,13 +40,12 @@ Examples:
 """
 )
 @click.argument("source", metavar="ARCHIVE|IMAGE")
-@target_option()
-def load(source: str, name: str) -> None:
+@name_option()
+@click.pass_context
+def load(ctx: click.Context, source: str, name: str | None) -> None:
     """Load a local image into every running node, without a registry."""
-    from host.progress import Progress
-
     with explained():
-        lab, _ = existing(name)
+        lab, _ = _lab(ctx, name)
         nodes, progress = _running_nodes(lab), Progress()
         with (
             _archive(source, lab, progress) as archive,
@@ -68,19 +71,17 @@ Examples:
 """
 )
 @click.argument("source", metavar="ARCHIVE|IMAGE")
-@target_option()
-def push(source: str, name: str) -> None:
+@name_option()
+@click.pass_context
+def push(ctx: click.Context, source: str, name: str | None) -> None:
     """Push a local image to the cluster's registry, from which every node can pull it.
 
     Prints the name of the image for manifests, such as localhost:5000/app:1.
     """
-    from host.progress import Progress
-    from host.runtime import containerd
-
     with explained():
-        lab, settings = existing(name)
+        lab, settings = _lab(ctx, name)
         if not settings.registry_port:
-            raise CommandError(f"the cluster {name!r} has no registry; steer up --registry-port 5000 adds one")
+            raise CommandError(f"the cluster {lab.name!r} has no registry; steer up --registry-port 5000 adds one")
         [node, *_], progress = _running_nodes(lab), Progress()
         registry = f"localhost:{settings.registry_port}"
         with _archive(source, lab, progress) as archive, progress.step(f"pushing to {registry}"):
@@ -89,9 +90,13 @@ def push(source: str, name: str) -> None:
         click.echo(each)
 
 
-def _running_nodes(lab: Lab) -> list[Machine]:
-    from host.services import supervisor
+def _lab(ctx: click.Context, name: str | None) -> tuple[Lab, ClusterSettings]:
+    cluster = resolve(ctx, name, Effect.CHANGES, [Kind.NAMESPACES])
+    assert isinstance(cluster, NamespaceLab)
+    return cluster.lab, cluster.settings
 
+
+def _running_nodes(lab: Lab) -> list[Machine]:
     nodes = [node for node in lab.nodes if supervisor.is_running(node)]
     if not nodes:
         raise CommandError(f"no node of the cluster {lab.name!r} is running; steer up starts them")
@@ -112,17 +117,12 @@ def _archive(source: str, lab: Lab, progress: Progress) -> Iterator[Path]:
 
 
 def _save(source: str, archive: Path) -> None:
-    from host.runtime.containerd import LOAD_TIMEOUT_S
-    from host.subprocesses import run
-
     if shutil.which("docker") is None:
         raise CommandError(f"{source!r} is not a file, and Docker is not installed")
     run("docker", "save", "--output", archive, "--", source, timeout_s=LOAD_TIMEOUT_S)
 
 
 def _load(nodes: list[Machine], archive: Path) -> list[str]:
-    from host.runtime import containerd
-
     with ThreadPoolExecutor(max_workers=len(nodes)) as pool:
         names = list(pool.map(lambda node: containerd.load_archive(node, archive), nodes))
     return sorted({name for found in names for name in found})

@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial
+from contextlib import contextmanager
 from pathlib import Path
 
 import click
@@ -15,8 +14,9 @@ from steer.errors import CommandError
 from host.commands.admin import config_path
 from host.commands.errors import explained
 from host.commands.init import RESTORED
-from lab.commands.cluster import existing
-from lab.commands.target import Form, is_local, target_option
+from operations.choice import Effect
+from operations.commands.options import name_option
+from operations.resolution import resolve
 
 
 @contextmanager
@@ -30,31 +30,20 @@ def _explained() -> Iterator[None]:
 
 @click.command(epilog="\b\nExamples:\n  steer backup monday.backup\n  steer backup --name second second.backup")
 @click.argument("file", type=click.Path(path_type=Path))
-@target_option(Form.INSTALLED)
-def backup(file: Path, name: str) -> None:
+@name_option()
+@click.pass_context
+def backup(ctx: click.Context, file: Path, name: str | None) -> None:
     """Save a cluster to FILE: its objects, certificates and settings.
 
-    It saves the local cluster, or the cluster of several machines of which this computer is a control plane. The
+    It saves a lab, or the cluster of several machines of which this computer is a control plane. The
     cluster keeps running. FILE contains its keys, so keep it safe. Volumes and images are not saved.
     """
-    from host import backup as machine_backup
-    from host import settings
     from host.progress import Progress
-    from lab import backup as lab_backup
-    from lab import state_file
 
-    with _explained(), ExitStack() as locks:
-        machine = None if is_local(name) else settings.read()
-        if machine is None:
-            lab, cluster = existing(name)
-            locks.enter_context(state_file.locked(lab))
-            save = partial(lab_backup.save, lab, cluster)
-        elif machine.is_control_plane:
-            name, save = machine.cluster.name, partial(machine_backup.save, machine)
-        else:
-            raise CommandError("this machine is not a control plane; run steer backup on one")
-        with Progress().step(f"saving the cluster {name!r}, and reading the backup"):
-            size = save(file)
+    with _explained():
+        cluster = resolve(ctx, name, Effect.READS)
+        with Progress().step(f"saving the cluster {cluster.name!r}, and reading the backup"):
+            size = cluster.save_backup(file)
         click.echo(f"{file}: {size} bytes")
         click.echo("It has all objects, the keys and the settings, and no data of volumes, images or logs.", err=True)
 

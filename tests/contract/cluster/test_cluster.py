@@ -1,6 +1,11 @@
-"""The settings of a cluster have their effect with every driver. `./dev test -m long` adds uml, qemu and Compose."""
+"""Settings and commands have their effect with every driver. `./dev test -m long` adds uml, qemu and Compose.
 
+One file, because each file gets clusters of its own.
+"""
+
+import json
 import re
+import tarfile
 from collections import Counter
 
 import pytest
@@ -93,3 +98,36 @@ def test_certificates_are_listed_and_renewed_while_the_cluster_serves(cluster):
     renewed = cluster.manage("certificates", "renew")
     assert "apiserver.pem renewed" in renewed.out and "ca.crt" not in renewed.out, renewed
     cluster.steer("create", "configmap", "after-renewal")
+
+
+# By command: a pattern of its output.
+COMMANDS = {
+    "status": r"apiserver +RUNNING",
+    "backup {file}": r"backup: \d+ bytes",
+    "addons list": r"ingress +disabled",
+    "addons disable ingress": "addon ingress disabled",
+    "certificates renew pki/scheduler.pem": "pki/scheduler.pem renewed",
+    "doctor --machine-only": r"[✓!] (services|machine \S+): ",
+}
+
+
+@pytest.mark.parametrize("naming", ["right", "unknown", "absent"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_command_acts_on_the_cluster_that_is_meant_or_refuses(cluster, command, naming, tmp_path):
+    if not cluster.name:
+        pytest.skip("a container of Compose has one cluster, and no --name")
+    flags = {"right": ["--name", cluster.name], "unknown": ["--name", "trial"], "absent": []}[naming]
+    for kind, run in cluster.operators.items():
+        file = tmp_path / f"{kind}.backup"
+        done = run(*command.format(file=file).split(), *flags)
+        if naming == "unknown":
+            assert (done.code, done.out, file.exists()) == (1, "", False), (kind, done)
+            assert "'trial' does not exist" in done.err and cluster.name in done.err
+        elif naming == "absent" and "disable" in command and kind == "lab":
+            assert done.code == 2 and f"--name {cluster.name}" in done.err, done
+        else:
+            assert done.code == 0 and re.search(COMMANDS[command], done.out), (kind, done)
+            if "{file}" in command:
+                with tarfile.open(file) as archive:
+                    saved = json.load(archive.extractfile(archive.next()))
+                assert saved.get("cluster", saved)["name"] == cluster.name and file.stat().st_mode & 0o077 == 0
