@@ -48,7 +48,12 @@ async def _publish(chosen: MachineSettings) -> None:
 
 
 async def change_settings(chosen: MachineSettings, values: Mapping[str, object]) -> None:
-    """Change settings of the cluster, by field. Each machine applies them with `steer restart`. Raises ApiError."""
+    """Change settings of the cluster, by field. Each machine applies them with `steer restart`.
+
+    Raises:
+        SettingsError: a machine is too old for the change.
+        ApiError: the cluster refused a request.
+    """
     async with connect(chosen.client("admin")) as api:
         await shared_registries.grant_access(api)
         await shared_settings.change(api, values)

@@ -89,7 +89,9 @@ def _with_flags_of_version_0(lab: Lab, settings: ClusterSettings) -> ClusterSett
     return replace(
         settings,
         etcd=" -m store " not in commands and "[program:store]" in commands,
-        node_grace_s=float(grace[1]) if grace else settings.node_grace_s,
+        node_grace_s=float(grace[1])
+        if grace and float(grace[1]) != settings.timers.lease_grace_s
+        else settings.node_grace_s,
         log_level=level[1] if level else settings.log_level,
     )
 

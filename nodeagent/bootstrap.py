@@ -428,9 +428,10 @@ class Agent:
         async with asyncio.TaskGroup() as group:
             group.create_task(self.node.run(), name="node object")
             group.create_task(self._lease.run(node), name="lease")
-            group.create_task(self._heartbeats.run(), name="heartbeats")
             group.create_task(self._round_trips.run(), name="round-trip times")
             group.create_task(self._csi_node.run(), name="CSINode")
+            await self._lease.wait_until_announced()
+            group.create_task(self._heartbeats.run(), name="heartbeats")
 
 
 @dataclass(frozen=True)

@@ -24,6 +24,7 @@ from steersman.rules.nodes.heartbeats import (
     INTERVAL_S,
     LOST,
     MISSING_MAX,
+    interval_of,
     nodes_in,
     scaled,
 )
@@ -73,6 +74,7 @@ class HeartbeatMonitor:
         self._lost_grace_s = lost_grace_s
         self._signs: dict[str, _Sign] = {}
         self._reports: dict[str, _Report] = {}
+        self._intervals_s: dict[str, int] = {}
         self._lost: dict[str, float] = {}
         # Nodes whose heartbeat stream has ended since they last renewed their Lease.
         self._disconnected: set[str] = set()
@@ -100,11 +102,14 @@ class HeartbeatMonitor:
     def forget(self, node: str) -> None:
         """Drop a deleted node."""
         self._signs.pop(node, None)
+        self._intervals_s.pop(node, None)
         self._lost.pop(node, None)
         self._disconnected.discard(node)
 
     def observe_node(self, name: str, lease: Lease | None, node: Node | None, now_s: float) -> None:
         """Record the present Lease and status of a node."""
+        if lease is not None:
+            self._intervals_s[name] = interval_of(lease)
         ready = condition(node, "Ready") if node is not None else None
         renewed = f"{lease.spec.renew_time.seconds}.{lease.spec.renew_time.nanos}" if lease is not None else ""
         # Our own "Unknown" is no sign of life: it leaves the heartbeat as the node wrote it.
@@ -124,7 +129,8 @@ class HeartbeatMonitor:
         before, after = self._reports.pop(name, _NO_REPORT), _NO_REPORT
         if lease is not None:
             seen_at_s = before.seen_at_s if before.renewal == renewal else now_s
-            after = _Report(nodes_in(lease, CONNECTED), nodes_in(lease, LOST), renewal, seen_at_s, self._expire_s)
+            duration_s = max(self._expire_s, lease.spec.lease_duration_seconds)
+            after = _Report(nodes_in(lease, CONNECTED), nodes_in(lease, LOST), renewal, seen_at_s, duration_s)
         if before.is_live(now_s):
             self._supersede(before.connected - after.connected)
         if lease is not None:
@@ -165,14 +171,14 @@ class HeartbeatMonitor:
         if node not in self._lost and not self.is_connected(node, now_s):
             # The apiserver that received its heartbeats may have failed with it.
             expired_at_s = max(
-                (report.seen_at_s + self._expire_s for report in self._reports.values() if node in report.connected),
+                (each.seen_at_s + each.duration_s for each in self._reports.values() if node in each.connected),
                 default=float("-inf"),
             )
             sign = self._signs.get(node)
             heard_at_s = sign.seen_at_s if sign is not None else 0.0
             if expired_at_s >= heard_at_s:
                 # It may have confirmed heartbeats until its lease expired.
-                self._lost[node] = expired_at_s + MISSING_MAX * self._interval_s
+                self._lost[node] = expired_at_s + MISSING_MAX * self._interval_of(node)
         return node in self._lost
 
     def remaining_s(self, node: str, now_s: float) -> float:
@@ -188,7 +194,11 @@ class HeartbeatMonitor:
         """Return the seconds until the fenced pods of a lost node have ended; None if the node is not lost."""
         if not self.is_lost(node, now_s):
             return None
-        return self._lost[node] + scaled(FENCED_AFTER_S, self._interval_s) - now_s
+        return self._lost[node] + scaled(FENCED_AFTER_S, self._interval_of(node)) - now_s
+
+    def _interval_of(self, node: str) -> int:
+        """Return the longer of the node's interval and the controller's, which differ while a cluster changes it."""
+        return max(self._interval_s, self._intervals_s.get(node, 0))
 
     def is_fresh(self, node: str, now_s: float) -> bool:
         """Return whether a node was heard of lately, and so shows that the control plane is not cut off."""

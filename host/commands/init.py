@@ -76,8 +76,8 @@ def init(
     """Make this machine the first of a cluster: a control plane that also runs pods.
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
-    and restarts stopped services. steer reset undoes it. On a control plane, --node-grace-period, --log-level,
-    --log-export-url, --nfs and --history-size change the running cluster; the other settings stay.
+    and restarts stopped services. steer reset undoes it. On a control plane, --patient, --node-grace-period,
+    --tls-san, --log-level, --log-export-url, --nfs and --history-size change the running cluster; the others stay.
     """
     from steersman.server import logs
 
@@ -99,7 +99,7 @@ def init(
                     "--from-backup restores all settings, on a machine without a cluster; steer init alone continues "
                     "after a failure, and steer reset deletes what is here"
                 )
-            cluster = backup.describe(from_backup).to_stored(INIT)
+            cluster = backup.describe(from_backup).values_of(INIT)
         changes = {key: value for key, value in cluster.items() if FLAGS[key].is_changeable}
         chosen = _settings(known, node_name, address, ipv6_address, cluster)
         preflight.check(

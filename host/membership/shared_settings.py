@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from steersman import errors
 from steersman.client import Api
 from steersman.core.v1 import ConfigMap
+from steersman.rules.nodes import heartbeats
 
 from host.plan.cluster_settings import FLAGS, INIT, ClusterSettings
 from host.settings import SettingsError
@@ -32,11 +33,24 @@ async def publish(api: Api, settings: ClusterSettings) -> None:
 
 async def change(api: Api, values: Mapping[str, object]) -> None:
     """Change some settings, by field. Raises ApiError and SettingsError."""
+    current = parse(await api.configmaps.get(NAME, namespace=NAMESPACE))
+    if values.get("patient", current.patient) != current.patient:
+        await _check_intervals_are_announced(api)
 
     def update(published: ConfigMap) -> None:
         published.data[KEY] = _text(parse(published).changed(values))
 
     await api.configmaps.modify(NAME, update, namespace=NAMESPACE)
+
+
+async def _check_intervals_are_announced(api: Api) -> None:
+    """Refuse to mix intervals of heartbeats with machines that assume one for all: a fenced pod could run twice."""
+    leases = await api.leases.list(namespace="kube-node-lease")
+    if older := [lease.metadata.name for lease in leases if not heartbeats.interval_of(lease)]:
+        raise SettingsError(
+            f"--patient cannot change while nodes run an earlier release: {', '.join(older)}; upgrade them with "
+            "./install.sh && steer restart, or remove lost ones with steer delete node"
+        )
 
 
 async def with_changes(api: Api, own: ClusterSettings) -> ClusterSettings:

@@ -7,11 +7,14 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields, replace
-from ipaddress import IPv4Network, IPv6Network
+from ipaddress import IPv4Network, IPv6Network, ip_address
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
+from steersman.rules.nodes.heartbeats import INTERVAL_S
 from steersman.rules.volumes.nfs_volumes import Export
+
+from host.plan.timers import PATIENT_INTERVAL_S, Timers
 
 T = TypeVar("T")
 
@@ -19,9 +22,11 @@ T = TypeVar("T")
 UP, INIT = "steer up", "steer init"
 PODS, PODS_IPV6 = "10.244.0.0/16", "fd00:244::/48"
 SERVICES, SERVICES_IPV6 = "10.96.0.0/16", "fd00:96::/112"
-NODE_GRACE_S = {False: 40.0, True: 200.0}
-"""The default, by whether the cluster is patient."""
+# Marks a stored grace period as the user's. Releases up to fcdb04bd also stored the default.
+_IS_GRACE_CHOSEN = "is_node_grace_chosen"
 HISTORY_MB = 64
+HOSTS_MAX = 64
+_HOST_LABEL = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?")
 # The longest name of a CA is this one with "-store-ca", and has at most 64 characters.
 _CLUSTER_NAME = re.compile(r"[A-Za-z0-9](?:[-A-Za-z0-9._]{0,51}[A-Za-z0-9])?")
 
@@ -89,7 +94,27 @@ def _export(text: str) -> str:
     return "" if text == "off" else str(Export.parse(text))
 
 
+def _hosts(text: str) -> str:
+    hosts = [] if text == "off" else text.split(",")
+    if len(hosts) > HOSTS_MAX:
+        raise ValueError(f"{len(hosts)} names are more than {HOSTS_MAX}")
+    return ",".join(sorted({_host(each.strip().lower()) for each in hosts}))
+
+
+def _host(text: str) -> str:
+    with suppress(ValueError):
+        return str(ip_address(ip_address(text).packed))
+    labels = text.removeprefix("*.").split(".")
+    if len(text) > 253 or not all(map(_HOST_LABEL.fullmatch, labels)) or labels[-1].isdigit():
+        raise ValueError(f"{text!r} is not a host name or an address, such as api.example.com, without scheme or port")
+    if labels[-1] == "apiserver":
+        raise ValueError(f"{text!r} is reserved: machines recognise their apiservers by such names")
+    return text
+
+
 def _seconds(text: str) -> float:
+    if text == "auto":
+        return 0.0
     if not 0 < float(text) < math.inf:
         raise ValueError(f"{text} is not a positive number of seconds")
     return float(text)
@@ -137,6 +162,19 @@ class ClusterSettings:
             only=INIT,
         ),
     )
+    tls_san: str = _setting(
+        "",
+        Flag(
+            "tls-san",
+            "Further host names and addresses for the certificates of the apiserver and the addon kube-api, such as a "
+            "load balancer's; off: none.",
+            "NAME,...",
+            _hosts,
+            default="off",
+            only=INIT,
+            is_changeable=True,
+        ),
+    )
     proxy_mode: str = _setting(
         "auto",
         Flag(
@@ -169,16 +207,18 @@ class ClusterSettings:
             "For slow machines: longer leases, elections and heartbeats. Failures are noticed later.",
             opposite="no-patient",
             default="not patient",
+            is_changeable=True,
         ),
     )
+    # 0: it follows `patient`.
     node_grace_s: float = _setting(
-        NODE_GRACE_S[False],
+        0.0,
         Flag(
             "node-grace-period",
-            "Seconds without a heartbeat until a node is unreachable.",
+            "Seconds without a heartbeat until a node is unreachable; auto: 9.5, or 75 if patient.",
             "S",
             _seconds,
-            default="40, 200 if patient",
+            default="auto",
             is_changeable=True,
         ),
     )
@@ -304,12 +344,14 @@ class ClusterSettings:
             is_network = flag.metavar == "CIDR" and value != getattr(ClusterSettings, name)
             if is_network and flag.parse(str(value)) != value:
                 raise ValueError(f"{value!r} is not a network")
-        if not isinstance(self.node_grace_s, int | float):
+        if not isinstance(self.node_grace_s, int | float) or not 0 <= self.node_grace_s < math.inf:
             raise ValueError(f"{self.node_grace_s!r} is not a number of seconds")
         if not isinstance(self.log_export_url, str) or not self.log_export_url.isprintable():
             raise ValueError(f"{self.log_export_url!r} is not a URL")
         if type(self.history_mb) is not int or self.history_mb < 0:
             raise ValueError(f"{self.history_mb!r} is not a number of megabytes")
+        if self.tls_san != "" and _hosts(str(self.tls_san)) != self.tls_san:
+            raise ValueError(f"{self.tls_san!r} is not a sorted list of host names")
         if self.nfs != "" and str(Export.parse(str(self.nfs))) != self.nfs:
             raise ValueError(f"{self.nfs!r} is not an NFS export")
 
@@ -324,6 +366,11 @@ class ClusterSettings:
         return self.in_families(self.services, SERVICES_IPV6)
 
     @property
+    def timers(self) -> Timers:
+        """The timers of all services."""
+        return Timers(PATIENT_INTERVAL_S if self.patient else INTERVAL_S, self.node_grace_s)
+
+    @property
     def has_registry(self) -> bool:
         """True if a lab has a registry, even before its port is known."""
         return not self.offline if self.registry_port is None else self.registry_port != 0
@@ -333,18 +380,21 @@ class ClusterSettings:
         return f"{ipv4},{ipv6}" if self.dual_stack else str(ipv4)
 
     def changed(self, values: Mapping[str, Any]) -> ClusterSettings:
-        """Return the settings with other values by field. A default grace period follows `patient`.
+        """Return the settings with other values by field.
 
         Raises:
             ValueError: a value is invalid.
         """
-        if "patient" in values and self.node_grace_s == NODE_GRACE_S[self.patient]:
-            values = {"node_grace_s": NODE_GRACE_S[bool(values["patient"])], **values}
         return replace(self, **values)
+
+    def values_of(self, command: str) -> dict[str, object]:
+        """Return the settings that the clusters of a command have, by field."""
+        return {name: getattr(self, name) for name in flags_of(command)}
 
     def to_stored(self, command: str) -> dict[str, object]:
         """Return the settings that the clusters of a command have, as JSON data."""
-        return {name: getattr(self, name) for name in flags_of(command)}
+        grace = {"node_grace_s": self.node_grace_s or self.timers.lease_grace_s}
+        return {**self.values_of(command), **grace, _IS_GRACE_CHOSEN: bool(self.node_grace_s)}
 
     @classmethod
     def from_stored(cls, content: object, command: str) -> ClusterSettings:
@@ -356,6 +406,9 @@ class ClusterSettings:
         if not isinstance(content, dict):
             raise ValueError("not an object")
         known = {name: content[name] for name in flags_of(command) if name in content}
+        default_s = cls(patient=known.get("patient", False)).timers.lease_grace_s
+        if known.get("node_grace_s") == default_s and not content.get(_IS_GRACE_CHOSEN):
+            del known["node_grace_s"]
         return cls().changed({**known, "addons": tuple(map(str, known.get("addons", ())))})
 
 

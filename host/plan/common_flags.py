@@ -3,32 +3,14 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
-
-from host.plan.cluster_settings import NODE_GRACE_S, ClusterSettings
 
 APISERVER_PORT, STORE_PORT, STORE_PEER_PORT = 6443, 2379, 2380
 # Address of each node's DNS server: link-local, so that no query leaves the node.
 DNS_ADDRESS = "169.254.20.10"
 # File in a node's folder of volumes that exists if pods may have had some as block devices.
 BLOCK_DEVICES = "block-devices"
-# Seconds of a leader election between machines of one network.
-ELECTION = {"lease-duration": 4, "renew-deadline": 3, "retry-period": 0.5}
-# A patient cluster bears stalls of half a minute, as slow machines have them, and notices failures that much later.
-PATIENT_ELECTION = {"lease-duration": 60, "renew-deadline": 45, "retry-period": 5}
-_HEARTBEATS = "--node-heartbeat-interval=5"
-PATIENT_FLAGS = {
-    "store": ("--heartbeat-interval=500", "--election-timeout=5000"),
-    "apiserver": (_HEARTBEATS,),
-    "controllers": (_HEARTBEATS, "--node-lost-grace-period=60"),
-    "nodeagent": (_HEARTBEATS, "--node-lease-renew-interval=30s", f"--node-lease-duration={NODE_GRACE_S[True]:g}s"),
-}
-
-
-def patience(service: str, settings: ClusterSettings) -> Sequence[str]:
-    """Return the flags of a service for slow machines; none unless the cluster is patient."""
-    return PATIENT_FLAGS[service] if settings.patient else ()
 
 
 def python(module: str, *arguments: str) -> list[str]:

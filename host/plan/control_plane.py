@@ -9,12 +9,9 @@ from pathlib import Path
 from host.plan.cluster_settings import HISTORY_MB, ClusterSettings
 from host.plan.common_flags import (
     APISERVER_PORT,
-    ELECTION,
-    PATIENT_ELECTION,
     STORE_PEER_PORT,
     STORE_PORT,
     initial_cluster,
-    patience,
     python,
     tls,
 )
@@ -60,12 +57,12 @@ class ControlPlane:
         """The flags with which one of several replicas works, and another takes over within seconds."""
         if not self.is_elected:
             return []
-        durations = PATIENT_ELECTION if self.settings.patient else ELECTION
+        durations = self.settings.timers.election
         # Only the first machine of a cluster: its settings do not change when others join.
         is_first = len(self.members) == 1 and not self.is_joining
         return [
             "--leader-elect",
-            *(f"--leader-elect-{name}={value}" for name, value in durations.items()),
+            *(f"--leader-elect-{name}={value:g}" for name, value in durations.items()),
             *(["--leader-elect-likely-alone"] if is_first else []),
         ]
 
@@ -96,7 +93,7 @@ def apiserver(control: ControlPlane) -> Program:
         f"--etcd-certfile={store_client}",
         f"--etcd-keyfile={store_client}",
         *([f"--history-size={history_mb}"] if history_mb != HISTORY_MB else []),
-        *patience("apiserver", control.settings),
+        *control.settings.timers.flags("apiserver"),
         *tls(pki / "apiserver.pem", ca),
     )
     return Program("apiserver", command, oom_score_adj=CONTROL_OOM_SCORE_ADJ)
@@ -126,13 +123,13 @@ def controllers(control: ControlPlane) -> Program:
         f"--bind-address={address}:10257",
         f"--metrics-address={address}:10252",
         f"--cluster-cidr={control.settings.pod_networks}",
-        f"--node-monitor-grace-period={control.settings.node_grace_s:g}",
+        f"--node-monitor-grace-period={control.settings.timers.lease_grace_s:g}",
         f"--root-ca-file={ca}",
         f"--cluster-signing-cert-file={ca}",
         f"--cluster-signing-key-file={pki / 'ca.key'}",
         f"--certificates-dir={pki}",
         *([f"--nfs={control.settings.nfs}"] if control.settings.nfs else []),
-        *patience("controllers", control.settings),
+        *control.settings.timers.flags("controllers"),
         *control.election,
         *tls(pki / "controllers.pem", ca),
     )
@@ -200,7 +197,7 @@ def _store(control: ControlPlane) -> list[str]:
         "--peer-cert-allowed-cn=store",
         f"--listen-metrics-urls=https://{address}:2381",
         *(["--initial-cluster-state=existing"] if control.is_joining else []),
-        *patience("store", control.settings),
+        *control.settings.timers.flags("store"),
     ]
     if not control.settings.etcd:
         if len(control.members) > 1:

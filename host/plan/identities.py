@@ -48,6 +48,7 @@ def of_control_plane(settings: ClusterSettings, hosts: Sequence[str]) -> list[Id
     local = [*hosts, "localhost", "127.0.0.1"]
     cluster_ip = str(ip_network(settings.services)[1])
     apiserver_hosts = ["apiserver", "kubernetes", "kubernetes.default", "kubernetes.default.svc", *local, cluster_ip]
+    apiserver_hosts += [host for host in settings.tls_san.split(",") if host and host not in apiserver_hosts]
     return [
         IdentityFile("store", "store", hosts=["store", *local], authority=STORE_AUTHORITY),
         IdentityFile("apiserver-store-client", STORE_CLIENT, hosts=[STORE_CLIENT], authority=STORE_AUTHORITY),

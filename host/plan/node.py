@@ -8,7 +8,7 @@ from pathlib import Path
 
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
-from host.plan.common_flags import DNS_ADDRESS, patience, python, tls
+from host.plan.common_flags import DNS_ADDRESS, python, tls
 from host.services.program import NODE_OOM_SCORE_ADJ, Program
 
 
@@ -78,7 +78,7 @@ def programs(given: Node) -> list[Program]:
         f"--cni-conf-dir={machine.home / 'cni'}",
         f"--cni-bin-dir={given.runtime.cni_directory}",
         f"--cluster-dns={DNS_ADDRESS}",
-        *patience("nodeagent", settings),
+        *settings.timers.flags("nodeagent"),
         *given.agent_flags,
         *([f"--log-export-url={settings.log_export_url}"] if settings.log_export_url else []),
         *serving,

@@ -78,7 +78,10 @@ class Fence:
         # Watched from the start: an agent that cannot reach an apiserver does not learn of its pods.
         self._inherited_pods = set(before.pods) if before else set()
         # Without pods, the last agent was stopped and has reported that. Its pods run on until this one has connected.
-        self._inherited_s = before.deadline_s if before and before.pods else watchdog.uptime_s() + self._fence_s
+        self._inherited_s = watchdog.uptime_s() + self._fence_s
+        if before and before.pods:
+            # The last agent may have had a longer interval than the one that this agent announces.
+            self._inherited_s = min(self._inherited_s, before.deadline_s)
 
     def _confirmed_until_s(self) -> float:
         return watchdog.uptime_s() - self._silent_s() + self._fence_s

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import structlog
 from steersman._base.retry import Backoff
 from steersman.client import Api
@@ -10,6 +12,7 @@ from steersman.coordination.v1.lease_pb2 import Lease
 from steersman.core.v1.node_pb2 import Node
 from steersman.errors import AlreadyExists, ApiError, Conflict, NotFound
 from steersman.meta.v1.object_meta_pb2 import OwnerReference
+from steersman.rules.nodes import heartbeats
 
 from nodeagent.config import AgentConfig
 from nodeagent.metrics import Metrics
@@ -28,6 +31,12 @@ class LeaseRenewer:
         self._clock = clock
         self._metrics = metrics
         self._lease: Lease | None = None
+        self._announced = asyncio.Event()
+
+    async def wait_until_announced(self) -> None:
+        """Wait until the node controller cannot take this node's fence for shorter than it is."""
+        if self._config.heartbeat_interval_s > heartbeats.INTERVAL_S:
+            await self._announced.wait()
 
     async def run(self, node: Node) -> None:
         """Renew the lease until cancelled; `node` owns it, so that it is deleted with the node."""
@@ -47,6 +56,7 @@ class LeaseRenewer:
                 await self._clock.sleep(backoff.next_s())
             else:
                 self._metrics.heartbeats.labels("ok").inc()
+                self._announced.set()
                 backoff.reset()
                 await self._clock.sleep(self._config.lease_renew_s)
 
@@ -69,6 +79,9 @@ class LeaseRenewer:
                 except AlreadyExists as error:
                     raise Conflict(error.message) from error
                 return
+        # The write fails while the store is full.
+        if heartbeats.interval_of(self._lease) >= self._config.heartbeat_interval_s:
+            self._announced.set()
         fresh = Lease()
         fresh.CopyFrom(self._lease)
         self._fill(fresh)
@@ -76,5 +89,6 @@ class LeaseRenewer:
         self._lease = await self._api.leases.update(fresh)
 
     def _fill(self, lease: Lease) -> None:
+        lease.metadata.annotations[heartbeats.INTERVAL] = str(self._config.heartbeat_interval_s)
         lease.spec.holder_identity = self._config.node_name
         lease.spec.lease_duration_seconds = self._config.lease_duration_s

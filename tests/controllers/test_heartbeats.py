@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from steersman.coordination.v1 import Lease
-from steersman.rules.nodes.heartbeats import CONNECTED, EXPIRE_S, FENCED_AFTER_S, LOST
+from steersman.rules.nodes.heartbeats import CONNECTED, EXPIRE_S, FENCED_AFTER_S, INTERVAL, LOST
 
 from controllers.node.heartbeats import HeartbeatMonitor
 
@@ -151,3 +151,20 @@ def test_a_node_whose_agent_has_died_does_not_show_that_nodes_can_be_heard() -> 
     assert not seen.is_fresh("n1", 2)
     seen.observe_node("n1", node_lease(2), None, 3)
     assert seen.is_fresh("n1", 3)
+
+
+def test_a_controller_waits_for_the_fence_of_a_node_that_is_more_patient() -> None:
+    seen = monitor()
+    seen.observe_node("n1", Lease(metadata={"annotations": {INTERVAL: "5"}}), None, 0)
+    seen.observe_apiserver("a", apiserver(1, lost="n1"), 1)
+    assert seen.fenced_in_s("n1", 1) == 5 * FENCED_AFTER_S
+
+
+def test_the_nodes_of_a_more_patient_apiserver_are_not_lost_between_its_renewals() -> None:
+    seen = monitor()
+    patient = apiserver(1, connected="n1")
+    patient.spec.lease_duration_seconds = 35
+    seen.observe_apiserver("a", patient, 0)
+    for second in range(0, 39, 3):
+        seen.observe_apiserver("b", apiserver(second), second)
+        assert seen.is_lost("n1", second) == (second > 35)

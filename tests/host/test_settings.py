@@ -55,8 +55,16 @@ def test_the_credentials_of_registries_are_not_among_the_settings_that_installed
     assert "s3cret" in str(given.to_stored(UP)) and "s3cret" not in str(given.to_stored(INIT))
 
 
-def test_the_grace_period_follows_patience_unless_it_was_chosen() -> None:
-    patient = ClusterSettings().changed({"patient": True})
-    assert (patient.node_grace_s, patient.changed({"patient": False}).node_grace_s) == (200, 40)
-    assert ClusterSettings(node_grace_s=20).changed({"patient": True}).node_grace_s == 20
+@pytest.mark.parametrize("text", ["https://a.test", "a.test:6443", "a,,b", "10.0.0.256", "ü.test", "*.apiserver"])
+def test_a_further_name_of_the_apiserver_must_fit_into_a_certificate(text: str) -> None:
+    with pytest.raises(ValueError, match=r"not a host name|reserved"):
+        ClusterSettings(tls_san=text)
+
+
+def test_a_stored_grace_period_counts_only_if_it_was_chosen() -> None:
+    for given in (ClusterSettings(), ClusterSettings(patient=True), ClusterSettings(node_grace_s=40)):
+        assert ClusterSettings.from_stored(given.to_stored(INIT), INIT) == given
+    # As release fcdb04bd stores them.
+    assert ClusterSettings.from_stored({"node_grace_s": 40.0}, INIT).timers.grace_s == 9.5
+    assert ClusterSettings.from_stored({"patient": True, "node_grace_s": 200.0}, INIT).timers.grace_s == 75
     assert ClusterSettings.from_stored({"patient": True, "node_grace_s": 40}, INIT).node_grace_s == 40

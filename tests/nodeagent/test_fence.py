@@ -203,3 +203,13 @@ def test_only_processes_of_the_pod_are_killed(tmp_path: Path, cgroup: Path) -> N
         finally:
             inside.kill()
             outside.kill()
+
+
+async def test_an_agent_does_not_inherit_the_longer_deadline_of_a_patient_one(folder: Path, uptime: Uptime) -> None:
+    watchdog.write_deadline(folder, uptime() + 5 * FENCE_S)
+    write_pods(folder, [folder / "pod1"])
+    worker = Worker()
+    agent = Agent(folder, worker, uptime)
+    uptime.now_s += FENCE_S
+    await agent.check()
+    assert worker.evicted

@@ -105,7 +105,7 @@ def add_watch_relay_flag(target: argparse.ArgumentParser) -> None:
 
 
 def add_heartbeat_flag(group: argparse._ArgumentGroup) -> None:
-    """Add the flag that apiservers, controllers and node agents of a cluster must agree on."""
+    """Add the flag that apiservers, controllers and node agents of a cluster should agree on."""
     from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S, INTERVAL_S
 
     group.add_argument(

@@ -29,7 +29,8 @@ from controllers.bootstrap import CONTROLLERS, NAME, ControllerSettings, control
 from controllers.garbage_collector.controller import GarbageCollector
 from controllers.node.controller import NodeSettings
 from controllers.node.ipam import PodNetwork
-from host.plan.common_flags import APISERVER_PORT, ELECTION, STORE_PORT
+from host.plan.common_flags import APISERVER_PORT, STORE_PORT
+from host.plan.timers import Timers
 from scheduler import bootstrap as scheduler
 from tests.faults.control_plane import network
 from tests.faults.control_plane.node import SimulatedNode
@@ -114,7 +115,7 @@ class Cluster:
         return replace(self._environment.context(user, *groups), server=",".join(self._in_order(first, APISERVER_PORT)))
 
     def _install_control_plane(self, machine: Machine, index: int) -> None:
-        durations = (ELECTION[name] for name in ("lease-duration", "renew-deadline", "retry-period"))
+        durations = (Timers().election[name] for name in ("lease-duration", "renew-deadline", "retry-period"))
         election = LeaderElection("kube-system", *durations, is_likely_alone=len(self.controls) == 1)
         file = self._environment.folder / f"scheduler-{machine}.config"
         config.save(file, self._context(index, "system:kube-scheduler"))

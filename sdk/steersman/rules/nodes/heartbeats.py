@@ -27,6 +27,9 @@ CONNECTED, LOST = "steersman.io/connected-nodes", "steersman.io/lost-nodes"
 # Both fit into the 256 KiB of an object's annotations: 5,000 nodes with names of 23 characters each.
 LIST_BYTES_MAX = 120 * 1024
 
+# Annotation of a node's own Lease: the interval of its heartbeats, in seconds. Machines differ while it is changed.
+INTERVAL = "steersman.io/heartbeat-interval"
+
 # The reason of the condition Ready=False that a node agent writes when it is stopped; its containers keep running.
 AGENT_STOPPED = "NodeAgentStopped"
 
@@ -43,6 +46,12 @@ FENCED_AFTER_S = FENCE_S + FENCE_MARGIN_S - MISSING_MAX * INTERVAL_S
 def scaled(duration_s: float, interval_s: int) -> float:
     """Return a duration of this module for a cluster with another interval of heartbeats."""
     return duration_s * interval_s / INTERVAL_S
+
+
+def interval_of(lease: Lease) -> int:
+    """Return the interval that a node has announced in its Lease; 0 if there is none, as up to release fcdb04bd."""
+    text = lease.metadata.annotations.get(INTERVAL, "")
+    return min(int(text), INTERVAL_MAX_S) if text.isdecimal() and len(text) <= 2 else 0
 
 
 def is_fenced(pod: Pod) -> bool:
