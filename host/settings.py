@@ -12,11 +12,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, fields
+from dataclasses import asdict, dataclass, field, fields, replace
 from ipaddress import IPv4Address, IPv6Address
 from pathlib import Path
 
 import steersman
+from steersman import config
 from steersman._base import atomic_file, formats
 from steersman.config import Context
 from steersman.server.pki import write_private
@@ -126,7 +127,9 @@ class MachineSettings:
     def client(self, identity: str) -> Context:
         """Return the client configuration of one of its identities."""
         schedulers = ",".join(f"{each.rpartition(':')[0]}:10259" for each in self.servers.split(","))
-        return certificates.client_context(PKI, identity, self.cluster.name, self.servers, schedulers)
+        context = certificates.client_context(PKI, identity, self.cluster.name, self.servers, schedulers)
+        # The node agent notes the control planes that have joined after this machine.
+        return config.with_further_servers(replace(context, servers_from=PKI / "nodeagent.config"))
 
 
 def read(file: Path = FILE) -> MachineSettings | None:

@@ -93,6 +93,8 @@ def put(one: dict[str, Any], values: Mapping[str, str | None], *, embed: bool) -
             continue
         one.pop(name, None)
         one.pop(f"{name}-data", None)
+        if name == "server":
+            one.pop("servers-from", None)
         if not value:
             continue
         if name in ("certificate-authority", "client-certificate", "client-key"):

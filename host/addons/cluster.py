@@ -16,6 +16,7 @@ import steersman
 from steersman import errors, until
 from steersman.client import Api, connect
 from steersman.core.v1 import ConfigMap, Pod
+from steersman.rules.conditions import condition
 
 from host.addons import catalog, objects
 from host.addons.catalog import ADDONS, AddonSettings
@@ -163,29 +164,42 @@ async def _wait(api: Api, name: str, node: str = "") -> list[str]:
     deadline = Deadline(START_S)
     while True:
         pods = await _pods(api, name, node=node)
-        is_decided = bool(pods) and all(_is_ready(pod) or _failure(pod) for pod in pods)
+        # A node may not list the others.
+        lost = set() if node else await _unreachable(api)
+        is_decided = bool(pods) and all(_is_ready(pod) or _failure(pod) or pod.spec.node_name in lost for pod in pods)
         if is_decided or deadline.has_passed():
-            return _failures(name, pods)
+            return _failures(name, pods, lost)
         await asyncio.sleep(0.2)
 
 
 async def _wait_for_end(api: Api, names: Sequence[str]) -> None:
     """Wait until the pods of addons have ended, so that their ports are free. Those of lost machines do not."""
+    lost = await _unreachable(api)
     for pod in await api.pods.list(namespace=NAMESPACE, label_selector=f"app in ({','.join(names)})"):
+        if pod.spec.node_name in lost:
+            continue
         with suppress(until.WaitTimeout):
             await api.pods.wait(pod.metadata.name, until.deleted(), namespace=NAMESPACE, timeout_s=END_S)
 
 
 async def failures(api: Api, name: str) -> list[str]:
     """Return the reasons why an enabled addon does not run on some machines. Raises ApiError."""
-    return _failures(name, await _pods(api, name))
+    return _failures(name, await _pods(api, name), await _unreachable(api))
 
 
-def _failures(name: str, pods: Sequence[Pod]) -> list[str]:
+async def _unreachable(api: Api) -> set[str]:
+    """Return the names of the control planes that send no heartbeats."""
+    nodes = await api.nodes.list(label_selector=ROLE_LABEL)
+    return {node.metadata.name for node in nodes if (ready := condition(node, "Ready")) and ready.status == "Unknown"}
+
+
+def _failures(name: str, pods: Sequence[Pod], lost: set[str]) -> list[str]:
     if not pods:
         return [f"{name} has no pods yet; steer get pods -n {NAMESPACE}"]
     return [
-        f"{pod.spec.node_name or name}: "
+        f"{pod.spec.node_name} is unreachable, and runs {name} when it is back"
+        if pod.spec.node_name in lost
+        else f"{pod.spec.node_name or name}: "
         + (_failure(pod) or f"starting, see steer why pod/{pod.metadata.name} -n {NAMESPACE}")
         for pod in pods
         if not _is_ready(pod)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -14,6 +15,8 @@ from host.commands.errors import explained
 
 if TYPE_CHECKING:
     from host.settings import MachineSettings
+
+_IPV4 = re.compile(r"[0-9.]+")
 
 
 @click.group()
@@ -57,6 +60,8 @@ async def _join_command(known: MachineSettings, ttl: timedelta | None, *, is_for
     from steersman.client import connect
 
     from host.membership import shared_registries, tokens
+    from host.services.readiness import why_not_ready
+    from host.services.workloads import ROLE_LABEL
     from host.settings import PKI
 
     lifetime = ttl or (tokens.CONTROL_PLANE_TTL if is_for_control_plane else tokens.NODE_TTL)
@@ -69,7 +74,11 @@ async def _join_command(known: MachineSettings, ttl: timedelta | None, *, is_for
         made = await tokens.create(
             api, authority, datetime.now(UTC), lifetime, keys=PKI if is_for_control_plane else None
         )
-    return f"{Path(sys.argv[0]).name} join {known.address} {made}"
+        controls = await api.nodes.list(label_selector=ROLE_LABEL)
+    # The command has to work after the loss of this machine too.
+    found = [each for node in controls if not why_not_ready(node) for each in node.status.addresses]
+    others = sorted({each.address for each in found if each.type == "InternalIP" and _IPV4.fullmatch(each.address)})
+    return f"{Path(sys.argv[0]).name} join {','.join(dict.fromkeys([known.address, *others]))} {made}"
 
 
 async def print_join_commands(known: MachineSettings) -> None:

@@ -11,6 +11,7 @@
         client-key: /run/steersman/lab/pki/admin.key
         token: ...                                         # instead of a certificate; or token-file: its path
         namespace: default
+        servers-from: /etc/steersman/pki/nodeagent.config  # optional: also try the servers of this configuration
 
 Without such a file, a program in a pod uses the pod's service account: token, CA and namespace are mounted, and
 environment variables contain the apiserver's address.
@@ -68,6 +69,7 @@ class Context:
         token_file: file with the bearer token, reloaded when it changes; None without one.
         scheduler: address of the scheduler, for `steer why`; empty: not configured.
         namespace: default namespace.
+        servers_from: another configuration, whose servers `load` adds if it can read them; None without one.
     """
 
     name: str
@@ -80,6 +82,7 @@ class Context:
     namespace: str = "default"
     token_file: Path | None = None
     scheduler: str = ""
+    servers_from: Path | None = None
 
 
 def default_path() -> Path:
@@ -113,6 +116,25 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
     Raises:
         ConfigError: the file is missing, unreadable or invalid, or has no such context.
     """
+    return with_further_servers(_load(path, context))
+
+
+def with_further_servers(context: Context) -> Context:
+    """Return the context with the servers of `servers_from` after its own, and with their schedulers."""
+    if context.servers_from is None:
+        return context
+    try:
+        further = _load(context.servers_from, None).server.split(",")
+    except ConfigError:
+        return context
+    known = context.server.split(",")
+    added = [each for each in further if each not in known and not each.startswith("unix:")]
+    port = context.scheduler.rpartition(":")[2]
+    schedulers = [f"{each.rpartition(':')[0]}:{port}" for each in added if port.isdecimal()]
+    return replace(context, server=",".join([*known, *added]), scheduler=",".join([context.scheduler, *schedulers]))
+
+
+def _load(path: Path | None, context: str | None) -> Context:
     if path is None and context is None and not default_path().exists():
         inside = in_pod(os.environ, ACCOUNT)
         if inside is not None:
@@ -150,6 +172,7 @@ def load(path: Path | None = None, context: str | None = None) -> Context:
         key=_material(path, entry, "client-key"),
         token=str(entry.get("token") or ""),
         token_file=path.parent / str(entry["token-file"]) if entry.get("token-file") else None,
+        servers_from=path.parent / str(entry["servers-from"]) if entry.get("servers-from") else None,
         scheduler=str(entry.get("scheduler") or ""),
         namespace=str(entry.get("namespace") or "default"),
     )
@@ -215,6 +238,8 @@ def save(path: Path, context: Context) -> None:
         entry["token-file"] = str(context.token_file)
     if context.scheduler:
         entry["scheduler"] = context.scheduler
+    if context.servers_from is not None:
+        entry["servers-from"] = str(context.servers_from)
     entry["namespace"] = context.namespace
     document.setdefault("contexts", {})[context.name] = entry
     document["current-context"] = context.name

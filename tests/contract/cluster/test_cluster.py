@@ -111,8 +111,15 @@ COMMANDS = {
 }
 
 
-@pytest.mark.parametrize("naming", ["right", "unknown", "absent"])
-@pytest.mark.parametrize("command", COMMANDS)
+# Without a name, CI runs one command that reads and one that destroys.
+TABLE = [
+    pytest.param(command, naming, marks=[pytest.mark.long] * (naming == "absent" and "addons" not in command))
+    for command in COMMANDS
+    for naming in ("right", "unknown", "absent")
+]
+
+
+@pytest.mark.parametrize(("command", "naming"), TABLE)
 def test_a_command_acts_on_the_cluster_that_is_meant_or_refuses(cluster, command, naming, tmp_path):
     if not cluster.name:
         pytest.skip("a container of Compose has one cluster, and no --name")
