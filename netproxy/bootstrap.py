@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Callable, Coroutine, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -32,16 +32,19 @@ from netproxy.announcer.loop import announce, announce_by_bgp
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork
 from netproxy.health import HealthPorts
-from netproxy.host import addresses, firewall, firewalld, kernel, modes, network, policy_rules, tunnel
+from netproxy.host import addresses, firewall, firewalld, kernel, modes, network, policy_rules
 from netproxy.host.firewall import IptablesFirewall
 from netproxy.host.firewalld import Firewalld
 from netproxy.host.iptables import NoIptablesError
 from netproxy.host.kernel import KernelSettings
 from netproxy.host.modes import UnsupportedModeError
-from netproxy.host.pod_routes import Route
 from netproxy.host.subprocesses import ProgramError
 from netproxy.host_monitor import HostMonitor
 from netproxy.metrics import Metrics
+from netproxy.pod_network import router
+from netproxy.pod_network.paths import Routing
+from netproxy.pod_network.router import PodRouter
+from netproxy.pod_network.routes import Route
 from netproxy.policy.enforcer import PolicyEnforcer, PolicyRules
 from netproxy.proxier import Proxier, SyncPeriods
 from netproxy.rpc.rules import SERVICE, RulesService
@@ -82,6 +85,7 @@ class NetproxySettings:
         opens_firewall: whether to let pod traffic through the node's firewall.
         load_balancer_networks: networks whose addresses are announced even if a node lists one as its own.
         watch_relay_dir: directory of the sockets of the node's watch relays; None: watches are not shared.
+        pod_routing: the choice between direct routes and the tunnel.
     """
 
     config: Path | None
@@ -101,10 +105,25 @@ class NetproxySettings:
     opens_firewall: bool = True
     load_balancer_networks: tuple[str, ...] = ()
     watch_relay_dir: Path | None = None
+    pod_routing: Routing = Routing.AUTO
 
 
-async def _no_routes(_family: Family, _desired: frozenset[Route], _own_network: str) -> frozenset[Route]:
-    return frozenset()
+def _routers(settings: NetproxySettings) -> dict[Family, PodRouter]:
+    periods = settings.periods
+    return {
+        options.family: PodRouter(
+            options.family, settings.pod_routing, settings.pod_bridge, probe_s=periods.canary_s, sync_s=periods.sync_s
+        )
+        for options in settings.options
+        if settings.pod_routes
+    }
+
+
+def _host_network(routers: Mapping[Family, PodRouter]) -> HostNetwork:
+    async def apply_routes(family: Family, desired: frozenset[Route], own: Route | None) -> frozenset[Route]:
+        return await routers[family].apply(desired, own) if routers else frozenset()
+
+    return HostNetwork(apply_routes, network.delete_flows, network.list_udp_flows)
 
 
 Informers = tuple[Informer[Service], Informer[EndpointSlice], Informer[Node]]
@@ -199,8 +218,8 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
         monitors.append(_enforcer(settings, api, clock, rules))
     services, slices, nodes = informers = _informers(settings, api, clock)
     slices.on_change(ApiserverAddresses(api, context, settings.config).note)
-    apply_routes = network.apply_routes if settings.pod_routes else _no_routes
-    host_network = HostNetwork(apply_routes, network.delete_flows, network.list_udp_flows)
+    routers = _routers(settings)
+    host_network = _host_network(routers)
     proxies = [
         FamilyProxy(Compiler(settings.node_name, options.family), backend, host_network)
         for options, backend in zip(settings.options, backends, strict=True)
@@ -234,6 +253,7 @@ async def serve(settings: NetproxySettings, stop: asyncio.Event) -> None:
                 stop,
                 *(informer.run() for informer in informers),
                 proxier.run(),
+                *(each.run() for each in routers.values()),
                 *(each.run() for each in monitors),
                 *_further_loops(settings, api, informers, clock),
             )
@@ -331,8 +351,7 @@ async def clean_up(iptables_prefix: str) -> None:
             await policy_rules.remove(iptables_prefix, family)
             for address in await addresses.held_addresses(family):
                 await addresses.release(address, await addresses.device_with(address))
-            await network.apply_routes(family, frozenset())
-            await tunnel.remove(family)
+            await router.remove(family)
             await firewall.remove(family)
         await firewalld.remove()
     except (NoIptablesError, ProgramError, OSError) as error:

@@ -9,8 +9,9 @@ import structlog
 from steersman.core.v1 import Node
 
 from netproxy.backend import RuleBackend
-from netproxy.host import conntrack, pod_routes
-from netproxy.host.pod_routes import Route
+from netproxy.host import conntrack
+from netproxy.pod_network import routes
+from netproxy.pod_network.routes import Route
 from netproxy.rules.claims import PortKey
 from netproxy.rules.compiler import Compiler, ObjectChanges
 from netproxy.rules.family import Family
@@ -27,13 +28,13 @@ class HostNetwork:
     """Functions that change the node's network apart from the rules.
 
     Attributes:
-        apply_routes: replaces the pod routes of an IP family, given them and the network of the node's own pods.
+        apply_routes: replaces the pod routes of an IP family, given them and the route to the node's own pods.
             Returns the routes that the kernel refused.
         delete_flows: deletes tracked flows.
         list_udp_flows: lists the tracked UDP flows of an IP family.
     """
 
-    apply_routes: Callable[[Family, frozenset[Route], str], Awaitable[frozenset[Route]]]
+    apply_routes: Callable[[Family, frozenset[Route], Route | None], Awaitable[frozenset[Route]]]
     delete_flows: Callable[[list[conntrack.FlowFilter]], Awaitable[int]]
     list_udp_flows: Callable[[Family], Awaitable[str]]
 
@@ -104,8 +105,8 @@ class FamilyProxy:
             ProgramError: `ip` is missing, or routes cannot be read.
         """
         name, family = self._compiler.node_name, self._compiler.family
-        desired = pod_routes.desired_routes(nodes, name, family)
-        refused = await self._network.apply_routes(family, desired, pod_routes.own_network(nodes, name, family))
+        desired = routes.desired_routes(nodes, name, family)
+        refused = await self._network.apply_routes(family, desired, routes.own_route(nodes, name, family))
         self.routes, self.routes_refused = len(desired) - len(refused), len(refused)
         if refused:
             log.warning("kernel rejected pod routes: next hop unreachable", routes=sorted(refused))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from steersman.server import flags
 
+from netproxy.pod_network.paths import Routing
 from netproxy.rules.family import family_of
 from netproxy.rules.options import IpvsScheduler, Options
 
@@ -90,6 +91,13 @@ def add_node_flags(node: argparse._ArgumentGroup) -> None:
         action=argparse.BooleanOptionalAction,
         default=True,
         help="keep routes to the pods of all other nodes via their InternalIP",
+    )
+    node.add_argument(
+        "--pod-routing",
+        choices=[str(each) for each in Routing],
+        default=str(Routing.AUTO),
+        help="path to the pods of nodes in this node's network; auto: direct where probes with pods' addresses pass, "
+        "else VXLAN. Nodes behind a router are always reached by VXLAN",
     )
     node.add_argument(
         "--network-policies",
@@ -210,7 +218,7 @@ def add_sync_flags(sync: argparse._ArgumentGroup) -> None:
         type=duration_s,
         default="5s",
         metavar="DURATION",
-        help="interval for checking whether the rules were flushed",
+        help="interval for checking whether the rules were flushed, and for probing the paths to other nodes",
     )
 
 
@@ -271,6 +279,7 @@ def settings_of(given: argparse.Namespace) -> NetproxySettings:
         mode=given.proxy_mode,
         iptables_prefix=given.iptables_prefix,
         pod_routes=given.pod_routes,
+        pod_routing=Routing(given.pod_routing),
         network_policies=given.network_policies,
         announce_load_balancers=given.announce_load_balancers,
         load_balancer_networks=given.load_balancer_cidr,

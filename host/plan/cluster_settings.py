@@ -183,6 +183,16 @@ class ClusterSettings:
             choices=_words("auto", "iptables", "ipvs", "nftables", "userspace"),
         ),
     )
+    pod_routing: str = _setting(
+        "auto",
+        Flag(
+            "pod-routing",
+            "Path between the pods of machines in one network; auto tries the direct one, and otherwise tunnels.",
+            choices=_words("auto", "direct", "vxlan"),
+            only=INIT,
+            is_changeable=True,
+        ),
+    )
     etcd: bool = _setting(
         False,
         Flag(

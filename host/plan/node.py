@@ -88,6 +88,7 @@ def programs(given: Node) -> list[Program]:
         "netproxy",
         f"--cluster-cidr={settings.pod_networks}",
         f"--proxy-mode={settings.proxy_mode}",
+        *([f"--pod-routing={settings.pod_routing}"] if settings.pod_routing != "auto" else []),
         "--announce-load-balancers",
         *([f"--load-balancer-cidr={settings.load_balancers}"] if settings.load_balancers else []),
         f"--bind-address={machine.address}:10256",

@@ -1,18 +1,15 @@
-"""Changes the node's routes, sysctls and tracked flows, with `ip`, /proc/sys and `conntrack`."""
+"""Changes the node's sysctls and tracked flows, with /proc/sys and `conntrack`."""
 
 from __future__ import annotations
 
-import json
 import shutil
 from collections.abc import Iterable
 from pathlib import Path
 
 import structlog
-from steersman.rules.nodes.round_trips import POD_ROUTES
 
-from netproxy.host import subprocesses, tunnel
+from netproxy.host import subprocesses
 from netproxy.host.conntrack import FlowFilter
-from netproxy.host.pod_routes import Route, route_commands
 from netproxy.host.subprocesses import ProgramError
 from netproxy.rules import kernel_settings
 from netproxy.rules.family import IPV6, Family
@@ -24,51 +21,6 @@ SYSCTL_ROOT = Path("/proc/sys")
 IPV6_ROUTES = Path("/proc/net/ipv6_route")
 ANNOUNCED_DEFAULT = 0x50000
 """Flags (RTF_DEFAULT, RTF_ADDRCONF) of a default route that a router has announced."""
-
-
-async def present_routes(family: Family) -> frozenset[Route]:
-    """Return the routes of an IP family with netproxy's protocol number.
-
-    Raises:
-        CommandError: `ip` failed.
-    """
-    output = await subprocesses.run(["ip", "-j", f"-{family.version}", "route", "show", "proto", str(POD_ROUTES)])
-    return frozenset(
-        Route(entry["dst"] if "/" in entry["dst"] else f"{entry['dst']}/{family.bits}", entry.get("gateway", ""))
-        for entry in json.loads(output or "[]")
-    )
-
-
-async def apply_routes(family: Family, desired: frozenset[Route], own_network: str = "") -> frozenset[Route]:
-    """Replace netproxy's routes of an IP family; return those that the kernel refuses.
-
-    Routes to nodes in other networks lead through a tunnel.
-
-    Args:
-        family: the IP family.
-        desired: the routes.
-        own_network: network of this node's pods.
-
-    Raises:
-        CommandError: `ip` is missing, or routes cannot be read.
-    """
-    present = await present_routes(family)
-    lines = route_commands(desired, present)
-    if not lines:
-        return frozenset()
-    try:
-        await subprocesses.run(["ip", f"-{family.version}", "-force", "-batch", "-"], text="\n".join(lines) + "\n")
-    except ProgramError as error:
-        if error.code == subprocesses.NOT_INSTALLED:
-            raise
-        refused = desired - await present_routes(family)
-        if refused:
-            try:
-                await tunnel.lead_through(refused, own_network, family)
-                log.info("pods of nodes in other networks are reached through a tunnel", routes=sorted(refused))
-            except ProgramError as cause:
-                log.warning("kernel rejected routes", error=error.stderr.strip(), tunnel=cause.stderr.strip())
-    return desired - await present_routes(family)
 
 
 async def delete_flows(flows: Iterable[FlowFilter]) -> int:

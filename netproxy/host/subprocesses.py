@@ -17,13 +17,15 @@ class ProgramError(Exception):
         program: name of the program.
         code: exit code, 127 if it is not installed.
         stderr: its error output.
+        stdout: its output.
     """
 
-    def __init__(self, program: str, code: int, stderr: str) -> None:
+    def __init__(self, program: str, code: int, stderr: str, stdout: str = "") -> None:
         super().__init__(f"{program} failed ({code}): {stderr.strip() or 'no error output'}")
         self.program = program
         self.code = code
         self.stderr = stderr
+        self.stdout = stdout
 
 
 async def run(
@@ -67,5 +69,7 @@ async def run(
             process.kill()
             await process.wait()
     if process.returncode or (is_silent and errors):
-        raise ProgramError(arguments[0], process.returncode or 0, errors.decode(errors="replace"))
+        raise ProgramError(
+            arguments[0], process.returncode or 0, errors.decode(errors="replace"), output.decode(errors="replace")
+        )
     return output.decode(errors="replace")

@@ -12,9 +12,9 @@ from typing_extensions import override
 
 from netproxy.backend import RuleBackend
 from netproxy.family_proxy import FamilyProxy, HostNetwork
-from netproxy.host.pod_routes import Route
 from netproxy.host.subprocesses import ProgramError
 from netproxy.metrics import Metrics
+from netproxy.pod_network.routes import Route
 from netproxy.proxier import Proxier
 from netproxy.rules.compiler import Compiler
 from netproxy.rules.family import IPV4, IPV6, Family
@@ -72,7 +72,7 @@ class Objects:
 async def test_a_family_whose_update_fails_does_not_stop_the_other() -> None:
     done: list[Any] = []
 
-    async def apply_routes(family: Family, routes: frozenset[Route], _own: str) -> frozenset[Route]:
+    async def apply_routes(family: Family, routes: frozenset[Route], _own: Route | None) -> frozenset[Route]:
         done.append((family, len(routes)))
         return frozenset()
 

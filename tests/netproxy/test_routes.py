@@ -11,8 +11,8 @@ from steersman.rules.nodes.round_trips import POD_ROUTES
 from steersman.testing import ControlPlane
 
 from netproxy.host.network import announced_uplinks, enable_forwarding
-from netproxy.host.pod_routes import Route, desired_routes, route_commands
-from netproxy.host.tunnel import hardware_address
+from netproxy.pod_network.routes import NextHop, Route, desired_routes, route_commands
+from netproxy.pod_network.tunnel import hardware_address
 from netproxy.rules.family import IPV4, IPV6
 from tests.netproxy.namespaces import World
 from tests.netproxy.objects import node
@@ -91,11 +91,11 @@ def test_the_older_of_two_nodes_with_the_same_network_gets_the_route() -> None:
 
 
 def test_only_changed_routes_are_replaced() -> None:
-    moved = Route(TWO.destination, "192.0.2.99")
-    assert route_commands(frozenset({ONE, TWO}), frozenset({ONE, TWO})) == []
-    assert route_commands(frozenset({moved}), frozenset({ONE, TWO})) == [
-        f"route replace 10.244.2.0/24 via 192.0.2.99 proto {POD_ROUTES}",
-        f"route del 10.244.1.0/24 via 192.0.2.11 proto {POD_ROUTES}",
+    present = {each.destination: NextHop(each.via, "eth0", 1500) for each in (ONE, TWO)}
+    assert route_commands(present, present) == []
+    assert route_commands({TWO.destination: NextHop("192.0.2.99", "eth0", 1500)}, present) == [
+        f"route replace 10.244.2.0/24 via 192.0.2.99 dev eth0 onlink mtu 1500 proto {POD_ROUTES}",
+        f"route del 10.244.1.0/24 proto {POD_ROUTES}",
     ]
 
 
@@ -137,6 +137,8 @@ async def test_pods_of_nodes_in_different_networks_reach_each_other(
         node_address = "198.51.100.12"
         words = [node_address, hardware_address(node_address), "10.244.1.5", "10.244.2.5"]
         here.run([sys.executable, "-c", INTO_TUNNEL, *words, "from a pod"])
+        proxies[1].host.run("ip address add 198.51.100.99/24 dev eth0")
+        router.run([sys.executable, "-c", INTO_TUNNEL, "198.51.100.99", *words[1:], "to another address"])
         proxies[0].host.run([sys.executable, "-c", INTO_TUNNEL, *words, "from a node"])
         assert receiver.stdout.readline() == "from a node\n"
         proxies[0].end(signal.SIGTERM)
