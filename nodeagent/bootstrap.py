@@ -58,6 +58,7 @@ from nodeagent.fence.fence import Fence, is_wanted
 from nodeagent.log_archive.archive import LogArchive
 from nodeagent.log_export import process as log_export
 from nodeagent.metrics import Metrics
+from nodeagent.network.pod_mtu import PodMtu
 from nodeagent.node.cgroups import MOUNT, Cgroups
 from nodeagent.node.event_log import EventLog
 from nodeagent.node.heartbeat import LeaseRenewer
@@ -367,6 +368,8 @@ class Agent:
         `on_ready` is called when the node is registered.
         """
         await self.check_runtime()
+        pod_mtu = PodMtu(self.runtime, self.config, self._clock, self.node.set_pod_mtu)
+        await pod_mtu.measure()
         try:
             async with asyncio.TaskGroup() as group:
                 work = {
@@ -379,6 +382,7 @@ class Agent:
                     "log archive": self._archive.run(),
                     "log export": log_export.run(self.config, self._clock),
                     "shutdown": self._shutdown.run(),
+                    "MTU": pod_mtu.run(),
                 }
                 if self.config.standalone:
                     work |= {"network": self._alone(on_ready)}

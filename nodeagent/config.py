@@ -23,7 +23,7 @@ class AgentConfig:
         cni_conf_dir: directory of the CNI configuration.
         cni_bin_dir: directory of the CNI plugins.
         bridge: name of the pods' bridge.
-        mtu: MTU of the pods' interfaces; 0: the kernel's default.
+        mtu: MTU of the pods' interfaces; 0: the smallest of the node's paths, up to 1500.
         cgroup_root: parent cgroup of all pods.
         cluster_dns: addresses of the cluster's DNS.
         cluster_domain: DNS domain of the cluster.

@@ -292,7 +292,7 @@ def _add_network_flags(group: argparse._ArgumentGroup) -> None:
         type=int,
         default=0,
         metavar="BYTES",
-        help="MTU of the pods' interfaces; 0: the kernel's default",
+        help="MTU of the pods' interfaces; 0: the smallest of the node's paths, up to 1500",
     )
     group.add_argument(
         "--netproxy-address",

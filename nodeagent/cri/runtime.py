@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -326,6 +327,28 @@ class RuntimeService:
             cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id, verbose=verbose),
             cri.PodSandboxStatusResponse,
         )
+
+    async def network_namespace(self, sandbox_id: str) -> str:
+        """Return the path of a sandbox's network namespace."""
+        status = await self.sandbox_status(sandbox_id, verbose=True)
+        try:
+            info = json.loads(status.info["info"])
+            for each in info["runtimeSpec"]["linux"]["namespaces"]:
+                if each["type"] == "network" and each.get("path"):
+                    return str(each["path"])
+            return f"/proc/{info['pid']}/ns/net"
+        except (KeyError, ValueError) as error:
+            raise RuntimeFailedError(
+                "PodSandboxStatus", "INTERNAL", "it does not tell the network namespace"
+            ) from error
+
+    async def sandboxes_in_pod_network(self) -> list[str]:
+        """Return the IDs of the ready sandboxes that have an address of their own."""
+        listed = await self._channel.call(
+            "RuntimeService/ListPodSandbox", cri.ListPodSandboxRequest(), cri.ListPodSandboxResponse
+        )
+        records = [await self._sandbox(each) for each in listed.items if _identity(each.labels) is not None]
+        return [each.id for each in records if each.ips and not each.host_network]
 
     async def container_status(self, container_id: str) -> cri.ContainerStatus:
         """Return a container in detail."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ipaddress
 import json
 import os
+import re
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -16,6 +17,7 @@ from steersman._base import atomic_file
 CNI_VERSION = "0.4.0"
 FILE_NAME = "10-steersman.conflist"
 NETWORK_NAME = "steersman"
+_MTU = re.compile(r',\s*"mtu": \d+')
 
 
 class CidrError(ValueError):
@@ -71,6 +73,12 @@ def conflist(cidrs: Sequence[str], *, bridge: str, state: Path, mtu: int = 0) ->
 def missing_plugins(bin_dir: Path) -> list[str]:
     """Return the plugins that the configuration needs and the folder lacks."""
     return [name for name in ("bridge", "host-local", "portmap", "loopback") if not os.access(bin_dir / name, os.X_OK)]
+
+
+def differs_beyond_mtu(folder: Path, text: str) -> bool:
+    """Return whether a configuration exists, and differs from this one in more than the MTU."""
+    path = folder / FILE_NAME
+    return path.exists() and _MTU.sub("", path.read_text()) != _MTU.sub("", text)
 
 
 def write(folder: Path, text: str) -> bool:

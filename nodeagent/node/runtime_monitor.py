@@ -49,6 +49,7 @@ class RuntimeMonitor:
     Attributes:
         network_ready: set while pods can get a network.
         has_proxy_problems: whether netproxy alone keeps the network from being ready.
+        mtu: MTU of new pods; 0: the kernel's default.
     """
 
     def __init__(self, runtime: RuntimeService, config: AgentConfig, clock: Clock) -> None:
@@ -61,6 +62,7 @@ class RuntimeMonitor:
         self._network_settles_at = float("-inf")
         self.network_ready = asyncio.Event()
         self.has_proxy_problems = False
+        self.mtu = config.mtu
 
     def configure_network(self, cidrs: Sequence[str]) -> None:
         """Write the network configuration for the pod CIDRs of this node, if there are any."""
@@ -68,11 +70,12 @@ class RuntimeMonitor:
             return
         config = self._config
         try:
-            text = cni.conflist(cidrs, bridge=config.bridge, state=config.root / "cni", mtu=config.mtu)
+            text = cni.conflist(cidrs, bridge=config.bridge, state=config.root / "cni", mtu=self.mtu)
         except cni.CidrError as error:
             log.error("cannot configure pod network", error=str(error))
             return
-        replaced = (config.cni_conf_dir / cni.FILE_NAME).exists()
+        # A pod that still gets the earlier MTU is corrected later, so the node stays ready for that change.
+        replaced = cni.differs_beyond_mtu(config.cni_conf_dir, text)
         if cni.write(config.cni_conf_dir, text):
             log.info("network configured", cidrs=cidrs, bridge=config.bridge)
             if replaced:

@@ -88,6 +88,11 @@ class NodeStatusUpdater:
             self._volumes_in_use = names
             self._wake.set()
 
+    def set_pod_mtu(self, mtu: int) -> None:
+        """Configure the MTU of new pods."""
+        self._monitor.mtu = mtu
+        self._wake.set()
+
     def wake(self) -> None:
         """Check the state of the node at once."""
         self._wake.set()

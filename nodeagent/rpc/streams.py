@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
-import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 from functools import partial
@@ -323,7 +322,7 @@ class Streams:
         sandbox = worker.runtime.sandbox
         if sandbox is None:
             raise NotRunningError(f"pod {start.name} is not running")
-        inside = None if pod.spec.host_network else await self._network_namespace(sandbox.id)
+        inside = None if pod.spec.host_network else await self._runtime.network_namespace(sandbox.id)
         connection = await namespace.connect(inside, start.port)
         with connection:
             # The caller may wait for it before it sends anything.
@@ -331,20 +330,6 @@ class Streams:
             async with contextlib.aclosing(relay(connection, requests, half_close=start.half_close)) as responses:
                 async for response in responses:
                     yield response
-
-    async def _network_namespace(self, sandbox_id: str) -> str:
-        """Return the path of a sandbox's network namespace."""
-        status = await self._runtime.sandbox_status(sandbox_id, verbose=True)
-        try:
-            info = json.loads(status.info["info"])
-            for each in info["runtimeSpec"]["linux"]["namespaces"]:
-                if each["type"] == "network" and each.get("path"):
-                    return str(each["path"])
-            return f"/proc/{info['pid']}/ns/net"
-        except (KeyError, ValueError) as error:
-            raise RuntimeFailedError(
-                "PodSandboxStatus", "INTERNAL", "it does not tell the network namespace"
-            ) from error
 
 
 def _is_alive(worker: PodWorker, record: ContainerRecord) -> bool:

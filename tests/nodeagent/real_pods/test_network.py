@@ -63,3 +63,36 @@ spec:
 """)
     await cluster.ready("web")
     await cluster.serves("10.244.1.1", 18080, "/index.html", "through the node")
+
+
+async def test_running_and_new_pods_get_the_mtu_of_the_narrowest_path(cluster: Cluster) -> None:
+    async def start(name: str) -> None:
+        container = '{name: main, image: "steersman.local/busybox:1", command: [sleep, "1000"]}'
+        await cluster.apply(
+            f"{{apiVersion: v1, kind: Pod, metadata: {{name: {name}}}, spec: {{containers: [{container}]}}}}"
+        )
+        await cluster.ready(name)
+
+    async def has_mtu(name: str, mtu: int) -> bool:
+        return int(await cluster.exec(name, "cat", "/sys/class/net/eth0/mtu")) == mtu
+
+    async def restart(period_s: float) -> None:
+        await cluster.stop()
+        cluster.configure(status_update_s=period_s)
+        await cluster.start()
+
+    await restart(0.2)
+    await start("running")
+    cluster.machine.run("sh", "-ec", "ip link add vpn0 mtu 1400 up type bridge; ip route add default dev vpn0 table 7")
+    try:
+        await cluster.until(lambda: has_mtu("running", 1400))
+        cluster.machine.run("sh", "-ec", "ip route add 10.244.2.0/24 dev vpn0 mtu 1350 proto 207")
+        await cluster.until(lambda: has_mtu("running", 1350))
+        # Without corrections, a pod has the MTU with which it was created.
+        await restart(3600)
+        await start("new")
+        assert await has_mtu("new", 1350)
+    finally:
+        cluster.machine.run("ip", "link", "delete", "vpn0")
+    await restart(0.2)
+    await cluster.until(lambda: has_mtu("new", 1500))
