@@ -6,10 +6,12 @@ import asyncio
 import json
 import os
 import shutil
+import ssl
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -58,6 +60,44 @@ async def acme_server(folder: Path, http_port: int, *, validity_s: int = 86400) 
         await stack.enter_async_context(_running(*server))
         await eventually(lambda: _is_listening(api), 20)
         yield AcmeServer(f"https://localhost:{api}/dir", identity.authority.read_text())
+
+
+@asynccontextmanager
+async def distant(server: AcmeServer, delay_s: float) -> AsyncIterator[AcmeServer]:
+    """Relay the connections to a server, and delay its responses."""
+
+    async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, latency_s: float) -> None:
+        with closing(writer), suppress(OSError):
+            while data := await reader.read(65536):
+                await asyncio.sleep(latency_s)
+                writer.write(data)
+
+    async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        far_reader, far_writer = await asyncio.open_connection("127.0.0.1", urlsplit(server.directory).port)
+        await asyncio.gather(copy(reader, far_writer, 0), copy(far_reader, writer, delay_s))
+
+    port = free_port()
+    with closing(await asyncio.start_server(relay, "127.0.0.1", port)):
+        yield AcmeServer(f"https://localhost:{port}/dir", server.authority)
+
+
+@asynccontextmanager
+async def scripted_server(folder: Path, head: str, body: str) -> AsyncIterator[tuple[AcmeServer, list[bytes]]]:
+    """Run a server with one response, since Pebble has no rate limits; yield it with the list of its requests."""
+    (folder / "scripted").mkdir()
+    identity = create_identity(folder / "scripted", "localhost")
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(identity.certificate, identity.key)
+    requests: list[bytes] = []
+
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer):
+            requests.append(await reader.readuntil(b"\r\n\r\n"))
+            writer.write(f"HTTP/1.0 {head}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+
+    port = free_port()
+    with closing(await asyncio.start_server(respond, "127.0.0.1", port, ssl=context)):
+        yield AcmeServer(f"https://localhost:{port}/dir", identity.authority.read_text()), requests
 
 
 @asynccontextmanager

@@ -126,3 +126,12 @@ def renewal_of(request: CertificateRequest, secret: Secret | None) -> datetime |
     if not {*request.hosts} <= {*names.get_values_for_type(x509.DNSName)}:
         return None
     return renewal_time(certificate)
+
+
+def remaining_s(secret: Secret | None, now: datetime) -> float:
+    """Return the seconds until a Secret's certificate expires; 0 without a valid one."""
+    try:
+        certificate = x509.load_pem_x509_certificate(secret.data.get("tls.crt", b"") if secret is not None else b"")
+    except ValueError:
+        return 0.0
+    return max((certificate.not_valid_after_utc - now).total_seconds(), 0.0)

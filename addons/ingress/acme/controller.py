@@ -5,15 +5,16 @@ from __future__ import annotations
 import asyncio
 import http.client
 import importlib.util
+import math
 import socket
 import uuid
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import structlog
 from steersman import errors
-from steersman._base.retry import Backoff, Bucket
+from steersman._base.retry import Bucket
 from steersman.client import Api
 from steersman.clock import Clock
 from steersman.controller.controller import Controller, Result
@@ -23,14 +24,16 @@ from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.core.v1 import ConfigMap, Secret
 from steersman.server.pki import AuthorityError
 
-from addons.ingress.acme import client, issuers
+from addons.ingress.acme import backoff, client, issuers
 from addons.ingress.acme.accounts import Accounts
+from addons.ingress.acme.backoff import OrderFailure, OrderFailures
 from addons.ingress.acme.certificate_requests import (
     HOST_NAMES,
     ISSUER_NAME,
     CertificateRequest,
     ImpossibleRequest,
     Requests,
+    remaining_s,
     renewal_of,
 )
 from addons.ingress.acme.client import AcmeError
@@ -40,26 +43,13 @@ from addons.ingress.routing.routes import SecretName
 
 log = structlog.get_logger(__name__)
 
-# Let's Encrypt allows five failures of a host in an hour. Events are kept for an hour.
-RETRY_S, RETRY_MAX_S = 120.0, 1800.0
+# Events are kept for an hour, so a lasting failure is reported again.
+REPORT_S = 1800.0
 ANSWER_S, ANSWER_AGAIN_S = 10.0, 0.1
 ORDERS_AT_ONCE = 2
 # Of all namespaces: Let's Encrypt allows 300 in three hours.
 ORDERS_PER_S, ORDERS_BURST = 1 / 60, 50
 NO_REQUEST: tuple[None, list[Any]] = None, []
-
-
-@dataclass
-class _Failure:
-    """The failed attempts of a request.
-
-    Attributes:
-        next_attempt: earliest time of the next one.
-    """
-
-    request: CertificateRequest
-    backoff: Backoff
-    next_attempt: float = 0.0
 
 
 class CertificateController:
@@ -102,7 +92,7 @@ class CertificateController:
         )
         self._requests: dict[SecretName, tuple[CertificateRequest, list[Any]]] = {}
         self._has_requests = asyncio.Event()
-        self._failures: dict[SecretName, _Failure] = {}
+        self._failures = OrderFailures(api, clock)
         self._orders = Bucket(ORDERS_PER_S, ORDERS_BURST)
         self._controller: Controller[SecretName] = Controller(
             "acme", self._reconcile, workers=ORDERS_AT_ONCE, clock=clock
@@ -128,6 +118,7 @@ class CertificateController:
             await self._config.synced()
             # Clusters without requests need no leader, who would write its Lease all the time.
             await self._has_requests.wait()
+            group.create_task(self._failures.watch_deletion(self._enqueue_all))
             group.create_task(self._elector.run())
             group.create_task(self._controller.run())
 
@@ -159,28 +150,53 @@ class CertificateController:
         request, sources = self._requests.get(name, NO_REQUEST)
         if request is None or not self._elector.leads():
             return None
-        failure = self._failures.pop(name, None)
-        if failure is None or failure.request != request:
-            failure = _Failure(request, Backoff(base_s=RETRY_S, limit_s=RETRY_MAX_S))
+        secret = self._secrets.shared.get(Key(*name))
         try:
-            wait_s = self._renewal_s(request, self._secrets.shared.get(Key(*name)))
-            if wait_s > 0:
+            if (wait_s := self._renewal_s(request, secret)) > 0:
                 return Result(wait_s)
-            wait_s = failure.next_attempt - self._clock.monotonic()
-            if wait_s <= 0:
-                await self._obtain(request)
-                self._report(sources, "Normal", "CertificateIssued", f"{request.issuer} has issued {name.name}")
-                # The change of the Secret enqueues it again.
-                return None
+            failure = await self._attempt(request, secret)
         except ImpossibleRequest as error:
             self._report(sources, "Warning", "CertificateFailed", str(error))
-            return Result(RETRY_MAX_S)
+            return Result(REPORT_S)
+        if failure is None:
+            self._report(sources, "Normal", "CertificateIssued", f"{request.issuer} has issued {name.name}")
+            # The change of the Secret enqueues it again.
+            return None
+        self._report(sources, "Warning", "CertificateFailed", f"{name.name}: {failure}")
+        return Result(min(max(failure.retry_at - self._clock.now().timestamp(), 1.0), REPORT_S))
+
+    async def _attempt(self, request: CertificateRequest, secret: Secret | None) -> OrderFailure | None:
+        """Obtain a certificate unless an earlier failure delays it; return the failure that stands."""
+        issuer = self._issuer(request)
+        server = (issuer.directory, issuer.authority) if issuer is not None else ()
+        key = backoff.key_of(*request.secret, request.issuer, *server, *request.hosts)
+        last = await self._failures.get(key)
+        if last is not None and last.retry_at > self._clock.now().timestamp():
+            return last
+        failure = None
+        try:
+            await self._obtain(request)
         except (AcmeError, AuthorityError, errors.ApiError) as error:
-            self._report(sources, "Warning", "CertificateFailed", f"{name.name}: {error}")
-            wait_s = failure.backoff.next_s()
-            failure.next_attempt = self._clock.monotonic() + wait_s
-        self._failures[name] = failure
-        return Result(wait_s)
+            # A Secret that cannot be written has cost a certificate.
+            cause = error if isinstance(error, AcmeError) else AcmeError(str(error), is_counted=issuer is not None)
+            now = self._clock.now()
+            count = last.count + 1 if last is not None else 1
+            delay_s = backoff.delay_s(
+                count,
+                retry_after_s=cause.retry_after_s,
+                remaining_s=remaining_s(secret, now),
+                is_counted=cause.is_counted,
+            )
+            failure = OrderFailure(
+                count, math.ceil(now.timestamp() + delay_s), str(error)[: backoff.REASON_CHARACTERS_MAX]
+            )
+        if failure != last:
+            await self._failures.put(key, failure)
+        return failure
+
+    def _issuer(self, request: CertificateRequest) -> issuers.Issuer | None:
+        config = self._config.shared.get(Key(issuers.CONFIG_NAMESPACE, issuers.CONFIG_NAME))
+        return issuers.find(request.issuer, config.data if config is not None else {})
 
     def _renewal_s(self, request: CertificateRequest, secret: Secret | None) -> float:
         """Return the seconds until a Secret needs another certificate."""
@@ -215,8 +231,7 @@ class CertificateController:
 
     async def _order(self, request: CertificateRequest) -> dict[str, bytes]:
         """Return the data of a Secret with a certificate from an ACME server."""
-        config = self._config.shared.get(Key(issuers.CONFIG_NAMESPACE, issuers.CONFIG_NAME))
-        issuer = issuers.find(request.issuer, config.data if config is not None else {})
+        issuer = self._issuer(request)
         if issuer is None:
             known = ", ".join((issuers.CLUSTER, *issuers.KNOWN))
             raise ImpossibleRequest(
@@ -227,26 +242,30 @@ class CertificateController:
             raise ImpossibleRequest("the control plane lacks the Python package acme; install.sh installs it")
         account = await self._accounts.key(issuer)
         await self._clock.sleep(self._orders.take(self._clock.monotonic()))
-        chain, key = await client.order(issuer, account, request.hosts, self._is_answered)
+        chain, key = await client.order(issuer, account, request.hosts, partial(self._is_answered, set()))
         return {"tls.crt": chain, "tls.key": key}
 
-    async def _is_answered(self, host: str, token: str) -> None:
-        """Wait until all control planes that run answer a challenge. A failed one counts at the server."""
-        for address in self._addresses():
+    async def _is_answered(self, stopped: set[tuple[str, int]], host: str, token: str) -> None:
+        """Wait until all control planes that run answer a challenge. A failed one counts at the server.
+
+        `stopped` collects the others during an order: a machine that is off would cost a timeout for each host.
+        """
+        for address in sorted(set(self._addresses()) - stopped):
             deadline = self._clock.monotonic() + ANSWER_S
-            while not await asyncio.to_thread(_answers, address, host, token):
-                if self._clock.monotonic() > deadline:
-                    raise AcmeError(f"{host}: the ingress at {address[0]} does not answer challenges")
-                await self._clock.sleep(ANSWER_AGAIN_S)
+            try:
+                while not await asyncio.to_thread(_answers, address, host, token):
+                    if self._clock.monotonic() > deadline:
+                        raise AcmeError(f"{host}: the ingress at {address[0]} does not answer challenges")
+                    await self._clock.sleep(ANSWER_AGAIN_S)
+            except OSError:
+                stopped.add(address)
 
 
 def _answers(address: tuple[str, int], host: str, token: str) -> bool:
-    """Return whether an ingress answers a challenge, or does not run."""
+    """Return whether an ingress answers a challenge. Raises OSError if it does not run."""
     connection = http.client.HTTPConnection(*address, timeout=ANSWER_S)
     try:
         connection.request("GET", f"/.well-known/acme-challenge/{token}", headers={"Host": host})
         return connection.getresponse().read(200).startswith(f"{token}.".encode())
-    except OSError:
-        return True
     finally:
         connection.close()

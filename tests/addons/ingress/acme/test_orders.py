@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import ssl
 from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -14,11 +17,14 @@ from cryptography import x509
 from steersman import errors
 from steersman.core.v1 import ConfigMap, Secret
 from steersman.networking.v1 import Ingress
+from steersman.server.pki import key_pem, new_key
 from steersman.testing import ControlPlane, control_plane
 
 from addons.ingress import bootstrap
+from addons.ingress.acme import client
+from addons.ingress.acme.issuers import Issuer
 from addons.ingress.nginx_config import EngineSettings
-from tests.support.acme_server import AcmeServer, acme_server
+from tests.support.acme_server import AcmeServer, acme_server, distant, scripted_server
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
 
@@ -33,6 +39,14 @@ class World:
     https: int
     folder: Path
     http: int
+    settings: bootstrap.IngressSettings
+    running: AsyncExitStack
+
+    async def restart(self) -> None:
+        await self.running.aclose()
+        stop = asyncio.Event()
+        self.running.push_async_callback(asyncio.gather, asyncio.create_task(bootstrap.serve(self.settings, stop)))
+        self.running.callback(stop.set)
 
     async def add_issuer(self, name: str, server: AcmeServer) -> None:
         config = ConfigMap(metadata={"name": "acme-issuers", "namespace": "kube-system"})
@@ -74,15 +88,11 @@ async def world(tmp_path: Path) -> AsyncIterator[World]:
             xds_address="",
             tls=None,
         )
-        stop = asyncio.Event()
-        running = asyncio.create_task(bootstrap.serve(settings, stop))
-        try:
-            made = World(plane, https, tmp_path, http)
+        async with AsyncExitStack() as running:
+            made = World(plane, https, tmp_path, http, settings, running)
+            await made.restart()
             await made.add_issuer("company", server)
             yield made
-        finally:
-            stop.set()
-            await running
 
 
 async def test_an_ingress_gets_a_certificate(world: World) -> None:
@@ -162,3 +172,62 @@ async def test_secrets_of_users_stay(world: World) -> None:
     [text] = await eventually(lambda: world.events("CertificateFailed"), 20)
     assert "was not created by the ingress" in text
     assert (await world.plane.api.secrets.get("shop", namespace="default")).data == own.data
+
+
+async def answered(_host: str, _token: str) -> None:
+    """Return at once."""
+
+
+async def order(server: AcmeServer, hosts: list[str]) -> bytes:
+    return (await client.order(Issuer("far", server.directory, server.authority), key_pem(new_key()), hosts, answered))[
+        0
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(400)
+@pytest.mark.parametrize(("count", "delay_s"), [(20, 0.11), pytest.param(100, 0.45, marks=pytest.mark.long)])
+async def test_a_distant_server_issues_for_many_hosts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, count: int, delay_s: float
+) -> None:
+    monkeypatch.setenv("PEBBLE_VA_ALWAYS_VALID", "1")
+    async with acme_server(tmp_path, free_port()) as near, distant(near, delay_s) as server:
+        chain = await order(server, [f"app{number}.example.test" for number in range(count)])
+    extensions = x509.load_pem_x509_certificate(chain).extensions
+    assert len(extensions.get_extension_for_class(x509.SubjectAlternativeName).value) == count
+
+
+async def test_every_host_that_fails_is_named(tmp_path: Path) -> None:
+    async with acme_server(tmp_path, free_port()) as server:
+        with pytest.raises(client.AcmeError, match=r"[ab].example.test: .*refused; [ab].example.test: ") as raised:
+            await order(server, ["a.example.test", "b.example.test"])
+    assert raised.value.is_counted
+
+
+async def test_a_server_that_speaks_no_acme_is_a_failure_with_backoff(tmp_path: Path) -> None:
+    async with scripted_server(tmp_path, "200 OK\r\nContent-Type: application/json", "{}") as (server, _):
+        with pytest.raises(client.AcmeError, match="does not answer as an ACME server"):
+            await order(server, [HOST])
+
+
+@pytest.mark.slow
+async def test_retry_after_holds_across_a_restart_until_the_user_ends_it(world: World) -> None:
+    api = world.plane.api
+    problem = '{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many certificates"}'
+    async with scripted_server(world.folder, "429 Limit\r\nRetry-After: 172800", problem) as (server, requests):
+        await world.add_issuer("limited", server)
+        await world.restart()
+        await world.create(HOST, issuer="limited")
+        [text] = await eventually(lambda: world.events("CertificateFailed"), 60)
+        [time] = re.findall("too many certificates; next attempt at (.*) UTC", text)
+        assert datetime.fromisoformat(f"{time}Z") > datetime.now(UTC) + timedelta(hours=47)
+
+        await world.running.aclose()
+        for event in await api.events.list(namespace="default"):
+            await api.events.delete(event.metadata.name, namespace="default")
+        await world.restart()
+        assert await eventually(lambda: world.events("CertificateFailed"), 60) == [text]
+        assert len(requests) == 1
+
+        await api.secrets.delete("acme-backoff", namespace="kube-system")
+        await eventually(lambda: len(requests) == 2, 20)
