@@ -179,7 +179,8 @@ def _why_no_path(source: Results, target: Results) -> str:
     return (
         "a firewall drops forwarded packets, or the network drops packets with the addresses of pods; allow the pods' "
         "network in the FORWARD chain of both nodes (iptables -S FORWARD, nft list ruleset), turn off a cloud's "
-        "source address check, and see with steer status that netproxy runs, which adds the routes"
+        f"source address check or open UDP port {VXLAN_PORT} for the tunnel (steer init --pod-routing vxlan insists on "
+        "it), and see with steer status that netproxy runs, which adds the routes"
     )
 
 
@@ -190,6 +191,20 @@ def of_pod_traffic(results: Sequence[Results], *, is_local: bool) -> Finding | N
     check, word = ("pod to pod on one node", "on") if is_local else ("pod to pod across nodes", "from")
     failures = [f"no connection {word} {paths}: {cause}" for cause, paths in causes]
     return Finding(check, f"{len(pairs)} of {len(pairs)} connections work", failures) if pairs else None
+
+
+def of_large_packets(results: Sequence[Results]) -> Finding | None:
+    """Judge the downloads in full packets, on the paths that carry small ones; None if there were none."""
+    pairs = [(client, server, got) for client, server, got in _pairs(results, "large") if _reaches(client, server)]
+    mtus = listed(sorted(client.client.get("mtu", "unknown") for client, _, _ in pairs))
+    failures = []
+    if lost := [_path(server, client) for client, server, got in pairs if got != OK]:
+        failures.append(
+            f"small packets pass, but large ones are lost from {listed(lost)} (pods' MTU: {mtus}); see with steer "
+            "status that netproxy runs on both nodes, which measures the path, or give their cards the MTU that the "
+            "network carries: ip link set DEVICE mtu 1400"
+        )
+    return Finding("large packets", f"they pass between pods, whose MTU is {mtus}", failures) if pairs else None
 
 
 def of_services(results: Sequence[Results], *, is_local: bool) -> Finding | None:
@@ -276,6 +291,7 @@ def of_data_path(results: Sequence[Results]) -> list[Finding]:
     found = (
         of_ports(results),
         *(judge(results, is_local=local) for judge in (of_pod_traffic, of_services) for local in (True, False)),
+        of_large_packets(results),
         of_dns(results),
         of_policy(results),
     )

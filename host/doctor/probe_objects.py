@@ -26,6 +26,8 @@ from host.runtime.images import BUSYBOX
 LABEL, ROLE, NUMBER = "steersman.io/doctor", "role", "number"
 SERVER, CLIENT, MACHINE, CLAIM = "server", "client", "machine", "claim"
 OPEN_PORT, DENIED_PORT = 8080, 8081
+# Several full packets, even with jumbo frames.
+LARGE_BYTES = 65536
 STORAGE_CLASS, CLAIM_SIZE = "local", "8Mi"
 # The pods of a doctor that was killed end after this time, and the next doctor deletes their namespace.
 LIFETIME_S = 3600
@@ -56,6 +58,10 @@ classify() {{
 }}
 get() {{ classify "$(printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout $((wait_s * 2)) nc -w $wait_s $1 $2 2>&1)"; }}
 dial() {{ classify "$(nc -w $wait_s $1 $2 -e echo connected 2>&1 && echo connected)"; }}
+large() {{
+    bytes=$(printf 'GET /large HTTP/1.0\\r\\n\\r\\n' | timeout $((wait_s * 2)) nc -w $wait_s $1 $2 2>/dev/null | wc -c)
+    [ $bytes -gt {LARGE_BYTES} ] && echo {OK} || echo {SILENT}
+}}
 denied() {{ [ "$(get $1 $2)" = {OK} ] && echo {ALLOWED} || echo {OK}; }}
 resolve() {{
     said=$(nslookup -type=a "$1.$(awk '$1 == "search" {{ print $2 }}' /etc/resolv.conf)" 2>&1)
@@ -124,17 +130,20 @@ def claim(number: int) -> PersistentVolumeClaim:
 
 def server_pod(number: int, node: str) -> Pod:
     """Return a node's server. When its open port answers, the denied one listens too."""
-    return _pod(SERVER, number, node, f"httpd -h /tmp -p {DENIED_PORT} && exec httpd -f -h /tmp -p {OPEN_PORT}", 0)
+    serve = f"httpd -h /tmp -p {DENIED_PORT} && exec httpd -f -h /tmp -p {OPEN_PORT}"
+    return _pod(SERVER, number, node, f"head -c {LARGE_BYTES} /dev/zero >/tmp/large && {serve}", 0)
 
 
 def client_pod(own: Server, node: str, servers: Iterable[Server], patience_s: int) -> Pod:
-    """Return a node's client, which reports the keys pod/N, service/N, policy/N and dns."""
+    """Return a node's client, which reports the keys pod/N, large/N, service/N, policy/N, dns and mtu."""
     lines = [f"probe dns resolve {name_of(SERVER, own.number)} {shlex.quote(own.service_address)} &"]
+    lines.append("report mtu $(cat /sys/class/net/eth0/mtu)")
     for each in servers:
         address = shlex.quote(each.pod_address)
         lines += [
             f"{{ probe pod/{each.number} get {address} {OPEN_PORT}; "
             f"probe policy/{each.number} denied {address} {DENIED_PORT}; }} &",
+            f"probe large/{each.number} large {address} {OPEN_PORT} &",
             f"probe service/{each.number} get {shlex.quote(each.service_address)} {OPEN_PORT} &",
         ]
     return _pod(CLIENT, own.number, node, _script(lines), patience_s)

@@ -44,6 +44,7 @@ def test_a_healthy_cluster_passes_every_check_and_keeps_nothing(lab: World) -> N
     lines = examine(lab, 0)
     for check in ("ports", "pod to pod across nodes", "Service on one node", "DNS", "NetworkPolicy", "claim"):
         assert lines[check].startswith("✓"), lines[check]
+    assert lines["large packets"].startswith("✓")
     assert {"kernel modules", "services", "disk sync", "clocks"} <= lines.keys()
     assert not leftovers(lab)
 

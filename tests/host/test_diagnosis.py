@@ -58,3 +58,9 @@ def test_clocks_are_judged_by_their_distance_from_this_one() -> None:
     assert diagnosis.of_clocks({"a": -20.0}, ["a"]).line.startswith("! clocks: the clock of a is 20 s behind")
     assert diagnosis.of_clocks({"a": 0.0, "b": 600.0}, ["a", "b"]).line.startswith("✗ clocks: the clock of b is 600 s")
     assert diagnosis.of_clocks({}, ["a"]).line.startswith("! clocks: not measured on a")
+
+
+def test_large_packets_are_blamed_only_where_small_ones_pass() -> None:
+    client = {"pod/1": OK, "large/1": SILENT, "pod/2": SILENT, "large/2": SILENT, "mtu": "1500"}
+    said = lines(Results("a", 0, client), Results("b", 1), Results("c", 2))["large packets"]
+    assert "large ones are lost from b to a (pods' MTU: 1500)" in said
