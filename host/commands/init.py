@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -46,7 +45,9 @@ Examples:
 )
 @click.option("--name", "node_name", metavar="NAME", help="Name of the node.  [default: the host name]")
 @click.option(
-    "--address", metavar="IP", help="Address for the other machines.  [default: the address of the default route]"
+    "--address",
+    metavar="IP",
+    help="Address for the other machines.  [default: the default route's; on Vagrant, the private network's]",
 )
 @ipv6_address_option
 @setting_options(INIT)
@@ -143,8 +144,14 @@ def _settings(
     cluster: dict[str, object],
 ) -> MachineSettings:
     """Return the settings of this machine: what it has, or what the flags say."""
-    from host import address_change, addresses
-    from host.commands.preflight import machine_address, machine_address_ipv6, machine_name
+    from host import address_change
+    from host.commands.preflight import (
+        check_new_networks,
+        default_address,
+        machine_address,
+        machine_address_ipv6,
+        machine_name,
+    )
     from host.settings import MachineSettings
 
     if known is not None:
@@ -168,28 +175,10 @@ def _settings(
                 "steer reset deletes them, with all data"
             )
         return known if known.is_complete else replace(known, cluster=known.cluster.changed(cluster))
-    chosen = address or addresses.main_address()
-    if not chosen:
-        raise CommandError("this machine has no default route, and no address or several; choose one with --address")
-    machine_address(chosen)
+    chosen = machine_address(address or default_address())
     settings = ClusterSettings().changed(cluster)
-    _check_networks(chosen, settings)
+    check_new_networks(chosen, settings, cluster)
     own = machine_name(name)
     return MachineSettings(
         own, chosen, settings, members={own: chosen}, address_ipv6=machine_address_ipv6(chosen, address_ipv6, settings)
     )
-
-
-def _check_networks(address: str, cluster: ClusterSettings) -> None:
-    """Refuse networks that overlap each other, or contain the machine."""
-
-    pods, services = ipaddress.IPv4Network(cluster.pods), ipaddress.IPv4Network(cluster.services)
-    if "," in cluster.load_balancers and not cluster.dual_stack:
-        raise CommandError("--load-balancers has an IPv6 network, which needs --dual-stack")
-    if pods.overlaps(services):
-        raise CommandError(f"--pod-network {pods} and --service-network {services} overlap")
-    for flag, network in (("--pod-network", pods), ("--service-network", services)):
-        if ipaddress.IPv4Address(address) in network:
-            raise CommandError(f"{flag} {network} contains {address}, the address of this machine; choose another")
-    if pods.prefixlen > 23:
-        raise CommandError(f"--pod-network {pods} is too small: each node gets 256 addresses of it")

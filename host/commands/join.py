@@ -93,7 +93,7 @@ def _settings(
     known: MachineSettings | None, servers: list[str], token: JoinToken, name: str | None, address: str | None
 ) -> MachineSettings:
     from host import addresses
-    from host.commands.preflight import machine_address, machine_name
+    from host.commands.preflight import check_servers, machine_address, machine_name
     from host.membership.join import check_repetition
     from host.plan.common_flags import APISERVER_PORT
     from host.settings import MachineSettings
@@ -104,6 +104,7 @@ def _settings(
         raise CommandError(
             f"this machine is a member of the cluster {known.cluster.name!r} already; steer reset removes it"
         )
+    check_servers(servers)
     chosen = address or addresses.towards(servers[0], APISERVER_PORT)
     if not chosen:
         raise CommandError(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 import socket
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -13,11 +13,12 @@ from steer.errors import CommandError
 from steersman.rules.nodes.reserved_names import is_reserved
 
 from component_base import registries
-from host import addresses, requirements
+from host import addresses, networks, requirements
 from host.addons import catalog
 from host.doctor import machine_checks
 from host.doctor.machine_checks import Needs
 from host.plan.cluster_settings import ClusterSettings
+from host.progress import Progress
 from host.requirements import KERNEL_TRIALS, RequirementsMissing
 from host.settings import HOME, PKI, REGISTRIES
 
@@ -35,6 +36,7 @@ CONTROL_PORTS = {
     10253: "cloud controllers",
     10258: "cloud controllers",
 }
+_BEHIND_NAT = f"behind the NAT of VirtualBox or QEMU, no other machine reaches {addresses.NAT_ADDRESS}"
 _NAME = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?)*")
 
 
@@ -64,6 +66,8 @@ def machine_address(text: str) -> str:
         raise CommandError(f"--address {text!r} is not an IPv4 address") from None
     if address.is_loopback or address.is_unspecified or address.is_multicast:
         raise CommandError(f"other machines and pods cannot reach this machine at {address}; choose another --address")
+    if text == addresses.NAT_ADDRESS:
+        _warn([f"{_BEHIND_NAT}; a cluster of several such machines needs a private network, and --address in it"])
     return text
 
 
@@ -86,14 +90,42 @@ def machine_address_ipv6(address: str, given: str | None, cluster: ClusterSettin
     raise CommandError(f"dual stack needs a fixed IPv6 address of the device that has {address}; {remedy}")
 
 
+def default_address() -> str:
+    """Return the address of a first machine without --address.
+
+    Raises:
+        CommandError: it has none, or several.
+    """
+    found = addresses.candidates()
+    if not found:
+        raise CommandError("this machine has no IPv4 address for other machines; add one, or choose one with --address")
+    if len(found) > 1:
+        raise CommandError(f"other machines may reach this one at {' or '.join(found)}; choose one with --address")
+    return found[0]
+
+
+def check_servers(servers: Sequence[str]) -> None:
+    """Raise CommandError if a machine that joins would reach itself at the address of a control plane."""
+    if addresses.NAT_ADDRESS in servers and addresses.is_own(addresses.NAT_ADDRESS):
+        raise CommandError(
+            f"SERVER is an address of this machine too: {_BEHIND_NAT}; give the machines a private network, and the "
+            "control plane its address there (steer init --address)"
+        )
+
+
+def check_new_networks(address: str, cluster: ClusterSettings, given: Container[str]) -> None:
+    """Raise NetworkConflict if this machine cannot have a new cluster's networks. The user chose the `given` fields."""
+    _warn(networks.check_new(address, cluster, given))
+
+
 def check_cluster_networks(address: str, cluster: ClusterSettings) -> None:
-    """Raise CommandError if a cluster's own networks contain the address of a machine that joins."""
-    for network in (cluster.pods, cluster.services):
-        if ipaddress.IPv4Address(address) in ipaddress.IPv4Network(network):
-            raise CommandError(
-                f"the cluster uses the network {network}, which contains {address}, the address of this machine; "
-                "choose another with --address"
-            )
+    """Raise NetworkConflict if a machine that joins uses addresses of the cluster's own networks."""
+    _warn(networks.check_existing(address, cluster))
+
+
+def _warn(warnings: Sequence[str]) -> None:
+    for warning in warnings:
+        Progress().warn(warning)
 
 
 def check_addons(address: str, addons: Sequence[str]) -> None:

@@ -8,6 +8,7 @@ import pytest
 from steer.errors import CommandError
 
 from host.commands.preflight import check_cluster_networks, machine_address, machine_name
+from host.networks import NetworkConflict
 from host.plan.cluster_settings import ClusterSettings
 
 
@@ -30,6 +31,5 @@ def test_addresses_that_no_other_machine_reaches_are_refused(address: str) -> No
 
 
 def test_a_machine_whose_address_a_pod_could_have_does_not_join() -> None:
-    check_cluster_networks("10.0.0.1", ClusterSettings())
-    with pytest.raises(CommandError, match=r"10.244.0.0/16, which contains 10.244.3.4"):
+    with pytest.raises(NetworkConflict, match=r"10.244.0.0/16, which contains 10.244.3.4"):
         check_cluster_networks("10.244.3.4", ClusterSettings())
