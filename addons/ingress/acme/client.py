@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from addons.ingress.acme.session import AcmeSession
 
 # An order may take the first time, and the second for each host.
-ORDER_S = 120.0
+ORDER_S = 300.0
 HOST_S = 10.0
 
 IsAnswered = Callable[[str, str], Awaitable[None]]

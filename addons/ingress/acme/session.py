@@ -11,6 +11,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from functools import partial
+from http import HTTPStatus
 from typing import TypeVar
 
 from acme import errors, messages
@@ -27,6 +28,8 @@ CALL_S = 15
 ATTEMPTS_MAX = 5
 POLL_MIN_S = 0.25
 POLL_MAX_S = 5.0
+THROTTLED_S = 2.0
+"""The pause after the status 429 without Retry-After, as a limit on requests per second gives it."""
 PAUSE_MAX_S = 10.0
 """A refused request is repeated within the order if the server asks for no longer a pause."""
 
@@ -64,7 +67,9 @@ class AcmeSession:
         self._network.session.close()
 
     def _note(self, response: Response, **_options: object) -> None:
-        self.retry_after_s = retry_after_s(response)
+        self.retry_after_s = retry_after_s(response) or (
+            THROTTLED_S if response.status_code == HTTPStatus.TOO_MANY_REQUESTS else 0.0
+        )
 
     async def register(self, directory: str) -> None:
         """Read the directory, and find or create the account."""

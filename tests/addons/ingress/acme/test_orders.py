@@ -21,7 +21,7 @@ from steersman.server.pki import key_pem, new_key
 from steersman.testing import ControlPlane, control_plane
 
 from addons.ingress import bootstrap
-from addons.ingress.acme import client
+from addons.ingress.acme import client, session
 from addons.ingress.acme.issuers import Issuer
 from addons.ingress.nginx_config import EngineSettings
 from tests.support.acme_server import AcmeServer, acme_server, distant, scripted_server
@@ -231,3 +231,11 @@ async def test_retry_after_holds_across_a_restart_until_the_user_ends_it(world: 
 
         await api.secrets.delete("acme-backoff", namespace="kube-system")
         await eventually(lambda: len(requests) == 2, 20)
+
+
+async def test_a_throttled_request_is_repeated_a_few_times(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(session, "THROTTLED_S", 0.01)
+    async with scripted_server(tmp_path, "429 Limit", "<html>") as (server, requests):
+        with pytest.raises(client.AcmeError, match="429"):
+            await order(server, [HOST])
+    assert len(requests) == session.ATTEMPTS_MAX
