@@ -165,7 +165,7 @@ async def test_nodes_tunnel_while_one_direction_drops_the_addresses_of_pods(pair
     ip(pair.nodes[1], "address flush dev eth0; address add 192.0.2.22/24 dev eth0")
     await pair.move(2, "192.0.2.22")
     await pair.carries(TUNNEL)
-    assert "192.0.2.12" not in first.run("bridge fdb show dev pods-vxlan") + first.run("ip neigh show dev pods-vxlan")
+    assert "192.0.2.12" not in first.run("bridge fdb show dev pods-vxlan") + first.run("ip neigh show nud permanent")
 
     pair.filter("")
     await pair.carries("dev eth0", "mtu 1500")
