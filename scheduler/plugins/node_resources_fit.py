@@ -155,7 +155,8 @@ class NodeResourcesFit(Plugin):
         if self._strategy.kind == RATIO:
             # Round half up, as kube-scheduler does.
             return np.where(weights > 0, (2 * total + weights) // np.maximum(2 * weights, 1), 0)
-        return total // np.maximum(weights, 1)
+        scores: NDArray[np.int64] = total // np.maximum(weights, 1)
+        return scores
 
     def _least(self, pod: Template, cluster: Cluster, row: int) -> int:
         """Score one node by its free resources."""
