@@ -14,7 +14,8 @@ from tests.support.uml.debian import ADDRESS, DebianMachine
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
-SERVER = f"{nfs_server.START}\necho served >/run/exported/file"
+# A server with one version, which is neither the kernel's default nor the newest.
+SERVER = nfs_server.START.replace('"-3"', '"-3 -4.0 -4.2"') + "echo served >/run/exported/file"
 CLIENT = f"""
 import sys
 sys.path.insert(0, "{ROOT}")
@@ -56,3 +57,17 @@ def test_a_failed_mount_names_what_the_node_lacks() -> None:
     assert "the kernel has no NFS client" in nfs.remedy(["ext4", "nfsd"], helper=True)
     assert "needs the package nfs-common" in nfs.remedy(["nfs", "nfs4"], helper=False)
     assert nfs.remedy(["nfs"], helper=True).endswith("exports this path to the node")
+
+
+@pytest.mark.parametrize(
+    ("options", "versions"),
+    [
+        ([], ["vers=4.2", "vers=4.1", "vers=4.0"]),
+        (["nolock"], ["vers=4.2", "vers=4.1", "vers=4.0", "vers=3"]),
+        (["nfsvers=4", "nolock"], ["vers=4.2", "vers=4.1", "vers=4.0"]),
+        (["hard,nfsvers=4.1"], ["nfsvers=4.1"]),
+    ],
+)
+def test_versions_are_tried_as_far_as_the_options_allow(options: list[str], versions: list[str]) -> None:
+    assert [each[-1] for each in nfs.attempts(options, helper=False)] == versions
+    assert len(nfs.attempts(options, helper=True)) == 1
