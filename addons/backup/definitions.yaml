@@ -31,7 +31,7 @@ items:
                 message: set exactly one of directory, sftp and s3
               properties:
                 secretName:
-                  description: Secret in kube-system with the key password; for SFTP also ssh-privatekey and known_hosts, for S3 access-key-id and secret-access-key.
+                  description: Secret in kube-system with the key password; for SFTP also ssh-privatekey and known_hosts, for S3 access-key-id, secret-access-key and optionally proxy-url.
                   type: string
                   minLength: 1
                 directory: {description: An existing directory that is the same on all nodes., type: string, pattern: "^/."}

@@ -77,6 +77,8 @@ class Restic:
             self._command.append(f"--repo=s3:{s3['url']}")
             self._environment["AWS_ACCESS_KEY_ID"] = self._secret("access-key-id").read_text().strip()
             self._environment["AWS_SECRET_ACCESS_KEY"] = self._secret("secret-access-key").read_text().strip()
+            if (proxy := paths.secret / "proxy-url").is_file():
+                self._environment |= dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY"), proxy.read_text().strip())
         else:
             self._command.append(f"--repo={paths.repository}")
 
