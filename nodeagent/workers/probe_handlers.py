@@ -192,7 +192,7 @@ async def _grpc(ip: str, port: int, service: str, timeout_s: float) -> ProbeResu
     from grpc_health.v1 import health_pb2
 
     host = f"[{ip}]" if ":" in ip else ip
-    async with grpc.aio.insecure_channel(f"{host}:{port}") as channel:
+    async with grpc.aio.insecure_channel(f"{host}:{port}", options=[("grpc.enable_http_proxy", 0)]) as channel:
         check = channel.unary_unary(
             "/grpc.health.v1.Health/Check",
             request_serializer=health_pb2.HealthCheckRequest.SerializeToString,

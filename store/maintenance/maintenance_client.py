@@ -38,7 +38,7 @@ from steersman._base import atomic_file
 from store.maintenance.alarms import describe_alarms
 from store.raft.log.fsync import DataCorrupt
 
-_OPTIONS = [("grpc.max_receive_message_length", -1)]
+_OPTIONS = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
 M = TypeVar("M", bound=Message)
 
 TIMEOUT_S = 10.0
