@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs Steersman on this machine, or upgrades it: system packages, /opt/steersman and /usr/local/bin/steer.
+# Installs Steersman on this machine, upgrades or repairs it: system packages, /opt/steersman and /usr/local/bin/steer.
 #
 #   ./install.sh           for steer init and steer join
 #   ./install.sh --labs    also the programs that steer up needs
@@ -10,6 +10,7 @@
 #         pip download --no-deps --python-version 3.13 -r packaging/install.lock
 #
 # The new installation is made beside the old one and takes its place at the end, so a failure leaves the old one working.
+# After a distribution upgrade has replaced Python, it installs for the new one and restarts the services.
 # PYTHON=PROGRAM takes another Python than /usr/bin/python3.
 set -eu
 umask 022
@@ -20,6 +21,8 @@ TARGET=/opt/steersman
 NEXT=$TARGET.next
 # Control planes that run as pods have the replaced directory mounted until `steer restart`.
 PREVIOUS=$TARGET.previous
+# Exists from the discovery of a broken installation until its services run again, so a killed repair is continued.
+REPAIRING=$TARGET.repairing
 COMMAND=/usr/local/bin/steer
 LOCK=packaging/install.lock
 SOURCES="LICENSE README.md pyproject.toml packaging proto tools examples sdk cli \
@@ -63,6 +66,15 @@ install_dependencies() {
         printf '%s\n' "$dependencies" >$NEXT/dependencies.stamp
 }
 
+# Hard links are safe: pip, compileall and sed replace files, and never write into them. venv does, so its files go first.
+# It links the interpreter again, which may have another name by now.
+reuse_dependencies() {
+    cp -al $TARGET/. $NEXT &&
+        find $NEXT/bin -type l -delete &&
+        rm -f $NEXT/pyvenv.cfg $NEXT/bin/[Aa]ctivate* $NEXT/installed-by &&
+        "$PYTHON" -I -m venv --without-pip $NEXT
+}
+
 # Builds in a copy: the sources may be read-only, or belong to a user who does not want root's files in them.
 install_steersman() {
     mkdir "$work/source" && cp -RL $SOURCES "$work/source" || return 1
@@ -81,6 +93,8 @@ compile_bytecode() {
 }
 
 switch() {
+    install -m 755 packaging/launcher $NEXT/bin/steer
+    printf '%s\n' "$PWD/install.sh" >$NEXT/installed-by
     grep -rlIF $NEXT $NEXT/bin $NEXT/pyvenv.cfg | xargs sed -i "s|$NEXT|$TARGET|g"
     # After a power cut the new name must not lead to empty files.
     sync -f $NEXT
@@ -90,6 +104,19 @@ switch() {
     mv -T $NEXT $TARGET
     mkdir -p "${COMMAND%/*}"
     ln -sfT $TARGET/bin/steer $COMMAND
+    exit_on_signals
+}
+
+exit_on_signals() {
+    trap 'exit 130' INT
+    trap 'exit 143' TERM HUP
+}
+
+# Services that still run have lost their library, and would fail at their next import.
+restart_services() {
+    { $COMMAND start && $COMMAND restart; } 9<&- ||
+        fail "Steersman is repaired, but this machine is not ready. If control planes have lost their Python too," \
+            "run install.sh there. Then run $0 again"
 }
 
 wanted=$MACHINE_PACKAGES
@@ -117,17 +144,21 @@ exec 9<"${TARGET%/*}"
 flock -n 9 || fail "another install.sh is running; wait until it has ended"
 work=$(mktemp -d)
 trap 'remove_tree "$work" $NEXT' EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM HUP
+exit_on_signals
 remove_tree $NEXT
+# A run was killed between the two moves of its switch.
+[ -e $TARGET ] || [ ! -e $PREVIOUS ] || mv -T $PREVIOUS $TARGET
+if [ -e $TARGET/pyvenv.cfg ] && ! $TARGET/bin/python -I -c 'import steersman' 2>/dev/null; then
+    say "The Python of $TARGET has been replaced or removed; repairing the installation with $PYTHON."
+    : >$REPAIRING
+fi
 
 packages $wanted python3-venv
 
 [ -e $TARGET ] && is_upgrade=yes || is_upgrade=
 dependencies=$(sha256sum <$LOCK && "$PYTHON" -c 'import sys; print(sys.version_info[:2], sys.base_prefix)')
 if [ "$(cat $TARGET/dependencies.stamp 2>/dev/null)" = "$dependencies" ]; then
-    # Hard links are safe: pip, compileall and sed replace files, and never write into them.
-    step "Python packages of the present installation" cp -al $TARGET/. $NEXT
+    step "Python packages of the present installation" reuse_dependencies
 else
     step "$(grep -c '^[a-z].*==' $LOCK) Python packages" install_dependencies
 fi
@@ -137,7 +168,11 @@ step "trial of steer" $NEXT/bin/steer init --help
 switch
 
 say "Steersman $STEERSMAN_VERSION is installed in $TARGET, and its command is $COMMAND."
-if [ -n "$is_upgrade" ]; then
+if [ -e $REPAIRING ]; then
+    [ ! -e /etc/steersman/machine.json ] || restart_services
+    rm $REPAIRING
+    say "The installation is repaired. $PREVIOUS can be deleted."
+elif [ -n "$is_upgrade" ]; then
     say "If this machine is in a cluster, run steer restart now. After that, $PREVIOUS can be deleted."
 else
     say "Next: steer init on the first machine of a cluster, steer join on the others."
