@@ -12,6 +12,7 @@ from pathlib import Path
 from host.doctor import kernel
 from host.errors import ClusterError
 from host.plan.cluster_settings import ClusterSettings
+from host.runtime import images
 from host.runtime.containerd import CNI_PLUGINS, cni_directory
 from host.subprocesses import CommandFailed, run
 
@@ -20,6 +21,7 @@ PROGRAMS = {
     "ip": "iproute2",
     "nsenter": "util-linux",
     "unshare": "util-linux",
+    "setpriv": "util-linux",
     "mount": "mount",
     "hostname": "hostname",
     "containerd": "containerd",
@@ -33,8 +35,8 @@ PROGRAMS = {
 }
 FILES = {
     **{cni_directory() / name: "containernetworking-plugins" for name in CNI_PLUGINS},
-    Path("/bin/busybox"): "busybox-static",
-    Path("/usr/bin/catatonit"): "catatonit",
+    images.busybox_program(): "busybox-static",
+    images.pause_program(): "catatonit",
 }
 # Further requirements of proxy modes.
 MODE_PROGRAMS = {"ipvs": {"ipvsadm": "ipvsadm", "ipset": "ipset"}}

@@ -17,7 +17,7 @@ from host import settings, startup
 from host.membership.store_members import StoreMembers
 from host.plan import common_flags
 from host.plan.common_flags import DNS_ADDRESS
-from host.services import manager
+from host.services import http_proxy, manager
 from host.settings import FILE, HOME, MANIFESTS, PKI, REGISTRIES, RESTORING, SHUTDOWN, SOCKETS, MachineSettings
 from host.subprocesses import CommandFailed, run
 
@@ -129,7 +129,7 @@ def delete_data() -> list[str]:
             run("ip", *words)
     for folder in (HOME, RESTORING, SHUTDOWN, SOCKETS, PKI):
         file_tree.remove(folder)
-    for file in (FILE, REGISTRIES):
+    for file in (FILE, REGISTRIES, http_proxy.FILE):
         file.unlink(missing_ok=True)
     for folder in (MANIFESTS, FILE.parent, HOME.parent):
         # They stay if there is anything else in them.

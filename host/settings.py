@@ -2,6 +2,8 @@
 
 /etc/steersman/machine.json     these settings
 /etc/steersman/registries.yaml  mirrors and credentials of image registries, if there are any
+/etc/steersman/proxy.env        HTTP proxies, if there are any
+/etc/steersman/containerd.d/    drop-ins for containerd
 /etc/steersman/manifests/       manifests of static pods
 /etc/steersman/pki/             certificates, keys and client configurations
 /var/lib/steersman/machine/     data of the store, the container runtime and the node agent
@@ -91,6 +93,12 @@ class MachineSettings:
         own = [self.address] if self.is_control_plane else []
         others = [each for each in self.apiservers if each not in own]
         return ",".join(f"{each}:{APISERVER_PORT}" for each in (*own, *others))
+
+    @property
+    def internal_hosts(self) -> list[str]:
+        """The hosts and networks of the cluster that the machine knows, which it reaches without a proxy."""
+        networks = (self.cluster.pod_networks, self.cluster.service_networks, self.cluster.load_balancers)
+        return [self.name, self.address, self.address_ipv6, *self.apiservers, *self.members.values(), *networks]
 
     @property
     def control_plane(self) -> ControlPlane:

@@ -20,8 +20,8 @@ from host.errors import ClusterError
 from host.plan import identities
 from host.plan.identities import IdentityFile
 from host.progress import Progress
-from host.runtime import containerd
-from host.services import manager, readiness
+from host.runtime import containerd, drop_ins
+from host.services import http_proxy, manager, readiness
 from host.services.manager import ServiceManager
 from host.services.pods import PodServices
 from host.services.workloads import ROLE_LABEL
@@ -107,12 +107,16 @@ def _write_files(chosen: MachineSettings) -> bool:
     new = [each for each in wanted if not (PKI / f"{each.name}.config").exists()]
     certificates.configure(PKI, new, chosen.cluster.name, chosen.servers, PKI / "ca.crt")
     settings.write(chosen)
-    return containerd.configure(
+    # An invalid file must be refused before either is applied.
+    http_proxy.read()
+    has_changed = containerd.configure(
         machine,
         lower_oom_score=containerd.may_lower_oom_score(),
         registries=registries.read(REGISTRIES) if REGISTRIES.exists() else Registries(),
-        state=SOCKETS / "containerd",
+        state=containerd.STATE,
+        overrides=drop_ins.read(),
     )
+    return http_proxy.write_environment(containerd.environment_file(machine), chosen.internal_hosts) or has_changed
 
 
 async def wait_for_apiserver(chosen: MachineSettings, services: ServiceManager) -> None:

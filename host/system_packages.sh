@@ -11,6 +11,7 @@ LAB_PACKAGES="docker-registry slirp4netns"
 # For machines with the package busybox, which busybox-static would replace. Debian's installer brings it.
 STATIC_BUSYBOX=/usr/local/lib/steersman/busybox
 POLICY=/usr/sbin/policy-rc.d
+POLICY_MARK="# Only while Steersman installs packages."
 
 # `su` without `-` and users other than root lack these directories.
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -41,8 +42,9 @@ has_cni_plugins() {
 is_provided() {
     case $1 in
     apt-utils) has_programs apt-ftparchive ;;
-    busybox-static) [ -x $STATIC_BUSYBOX ] || { [ -x /bin/busybox ] && ! ldd /bin/busybox >/dev/null 2>&1; } ;;
+    busybox-static) busybox=$(PATH=${STATIC_BUSYBOX%/*}:/bin:/sbin && command -v busybox) && ! ldd "$busybox" >/dev/null 2>&1 ;;
     ca-certificates) has_any_file /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem ;;
+    catatonit) (PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/catatonit:/usr/libexec/podman && has_programs catatonit) ;;
     containernetworking-plugins) has_cni_plugins ;;
     default-jdk-headless) has_programs javac ;;
     docker.io) has_programs docker dockerd ;;
@@ -72,7 +74,7 @@ is_provided() {
     systemd) has_any_file /lib/systemd/systemd ;;
     uidmap) has_programs newuidmap ;;
     user-mode-linux) has_programs linux.uml ;;
-    util-linux) has_programs nsenter unshare ;;
+    util-linux) has_programs nsenter setpriv unshare ;;
     xfsprogs) has_programs mkfs.xfs ;;
     *) has_programs "$1" ;;
     esac
@@ -115,7 +117,7 @@ apt_install() (
     trap 'exit 143' TERM HUP
     if [ ! -e $POLICY ]; then
         own_policy=yes
-        printf '#!/bin/sh\nexit 101\n' >$POLICY
+        printf '#!/bin/sh\n%s\nexit 101\n' "$POLICY_MARK" >$POLICY
         chmod 755 $POLICY
     fi
     # needrestart would restart the machine's other services.
@@ -127,6 +129,8 @@ apt_install() (
 
 # Installs those of the Debian packages whose programs are missing. Exits with their names where it cannot.
 packages() {
+    # A run that was killed has left it, and no package of the machine would start its daemon again.
+    if [ -w $POLICY ] && grep -qxF "$POLICY_MARK" $POLICY; then rm $POLICY; fi
     missing=
     for package in "$@"; do
         is_provided "$package" || missing="$missing $package"

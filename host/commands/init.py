@@ -110,6 +110,8 @@ def init(
             cluster=chosen.cluster,
             addons=addons,
         )
+        if known is None or not known.is_complete:
+            preflight.adopt_proxies()
         progress = Progress()
         if from_backup is not None:
             with progress.step(f"reading {from_backup}"):

@@ -76,6 +76,7 @@ def join(
             second = preflight.machine_address_ipv6(chosen.address, ipv6_address, invitation.cluster)
             if invitation.keys and known is None:
                 preflight.check_addons(chosen.address, invitation.addons)
+            preflight.adopt_proxies()
             joining.join(replace(chosen, address_ipv6=second), invitation, parsed, progress, runner, now)
         click.echo(f"\nThe node {chosen.name} is ready in the cluster {invitation.cluster.name!r}.")
         final = settings.read()

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ipaddress
+import os
 import re
 import socket
+import sys
 from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -15,11 +17,12 @@ from steersman.rules.nodes.reserved_names import is_reserved
 from component_base import registries
 from host import addresses, networks, requirements
 from host.addons import catalog
-from host.doctor import machine_checks
+from host.doctor import machine_checks, trials
 from host.doctor.machine_checks import Needs
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.requirements import KERNEL_TRIALS, RequirementsMissing
+from host.services import http_proxy
 from host.settings import HOME, PKI, REGISTRIES
 
 NODE_PORTS = {10250: "node agent", 10255: "node agent", 10249: "proxy", 10256: "proxy"}
@@ -155,12 +158,21 @@ def check(
         raise CommandError(f"files of another cluster are in {PKI} or {HOME}; steer reset deletes them")
     if REGISTRIES.exists():
         registries.read(REGISTRIES)
+    http_proxy.read()
+    http_proxy.from_environment(os.environ)
     wanted = needs(cluster, is_control_plane=is_control_plane)
     if is_running:
-        machine_checks.require(wanted)
+        # The machine has passed the trials, and `steer doctor` repeats them.
+        machine_checks.require(replace(wanted, modules=(), tries_container=False))
         return
     ports = NODE_PORTS | (CONTROL_PORTS if is_control_plane else {})
     machine_checks.require(replace(wanted, address=address, ports=ports), catalog.missing(addons, address))
+
+
+def adopt_proxies() -> None:
+    """Save the HTTP proxies of this command's environment for the services, and say so."""
+    if note := http_proxy.adopt(os.environ):
+        print(note, file=sys.stderr)
 
 
 def check_settings(cluster: ClusterSettings, *, is_control_plane: bool) -> None:
@@ -173,4 +185,7 @@ def check_settings(cluster: ClusterSettings, *, is_control_plane: bool) -> None:
 def needs(cluster: ClusterSettings, *, is_control_plane: bool) -> Needs:
     """Return the requirements of a machine of a cluster."""
     programs = requirements.programs_for(cluster, is_control_plane=is_control_plane)
-    return Needs(programs, (*KERNEL_TRIALS, *requirements.trials_for(cluster)), HOME)
+    modules = trials.CONTROL_MODULES if is_control_plane else trials.NODE_MODULES
+    return Needs(
+        programs, (*KERNEL_TRIALS, *requirements.trials_for(cluster)), HOME, modules=modules, tries_container=True
+    )

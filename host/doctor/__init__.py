@@ -2,6 +2,7 @@
 
 finding.py          the result of a check
 machine_checks.py   the list of what a machine must have; kernel.py reads its modules and cgroups
+trials.py           the checks of that list that import the services, and start a container
 installation.py     a machine of a cluster: its address, services, certificates and disk
 cluster_checks.py   the order of the checks of a running cluster
 probe_objects.py    the pods that try the data path, with their scripts

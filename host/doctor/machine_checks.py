@@ -7,11 +7,12 @@ import platform
 import shutil
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from host import requirements
-from host.doctor import kernel
+from host.doctor import kernel, trials
 from host.doctor.finding import Finding
 from host.requirements import RequirementsMissing, Trial
 
@@ -51,6 +52,8 @@ class Needs:
         address: address that the services will listen at.
         ports: the service for each port that must be free.
         root: where /proc and /sys are.
+        modules: Python modules that the services import.
+        tries_container: whether a container is started, with `data` as the directory of its node.
     """
 
     programs: Mapping[str, str]
@@ -60,6 +63,8 @@ class Needs:
     address: str = ""
     ports: Mapping[int, str] = field(default_factory=dict)
     root: Path = kernel.ROOT
+    modules: Sequence[str] = ()
+    tries_container: bool = False
 
 
 def check_programs(needs: Needs) -> Finding:
@@ -155,6 +160,20 @@ def check_ports(needs: Needs) -> Finding | None:
     return Finding("free ports", "no other program uses them", requirements.used_ports(needs.address, needs.ports))
 
 
+def check_imports(needs: Needs) -> Finding | None:
+    """Import the modules of the services."""
+    return trials.check_imports(needs.modules) if needs.modules else None
+
+
+def check_container(needs: Needs) -> Finding | None:
+    """Start a container."""
+    if not needs.tries_container:
+        return None
+    if check_programs(needs).failures:
+        return Finding("containers", warnings=["not tried while programs are missing"])
+    return trials.check_container(needs.data)
+
+
 CHECKS: Sequence[Callable[[Needs], Finding | None]] = (
     check_programs,
     check_modules,
@@ -164,12 +183,15 @@ CHECKS: Sequence[Callable[[Needs], Finding | None]] = (
     check_memory,
     check_disk,
     check_ports,
+    check_imports,
+    check_container,
 )
 
 
 def findings(needs: Needs) -> Iterator[Finding]:
     """Run all checks, as root. A failure is worded as the thing that is missing."""
-    return filter(None, (check(needs) for check in CHECKS))
+    with ThreadPoolExecutor(len(CHECKS)) as pool:
+        yield from filter(None, pool.map(lambda check: check(needs), CHECKS))
 
 
 def require(needs: Needs, also_missing: Sequence[str] = ()) -> None:

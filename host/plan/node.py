@@ -20,11 +20,13 @@ class Runtime:
         containerd: path of the program.
         cni_directory: directory of the CNI plugins.
         oci_runtime: "crun" or "runc".
+        environment_file: file with containerd's variables, if it has any.
     """
 
     containerd: str
     cni_directory: Path
     oci_runtime: str
+    environment_file: Path | None = None
 
 
 @dataclass(frozen=True)
@@ -102,6 +104,7 @@ def programs(given: Node) -> list[Program]:
             "containerd",
             [given.runtime.containerd, "--config", str(machine.home / "containerd.toml")],
             oom_score_adj=0 if is_inherited else NODE_OOM_SCORE_ADJ,
+            environment_file=given.runtime.environment_file,
         ),
         Program("nodeagent", nodeagent, oom_score_adj=NODE_OOM_SCORE_ADJ),
         Program("netproxy", netproxy, oom_score_adj=NODE_OOM_SCORE_ADJ),

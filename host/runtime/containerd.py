@@ -18,6 +18,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cache
+from ipaddress import IPv4Address
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -27,7 +28,9 @@ from steersman.server.pki import write_private
 from component_base.registries import ALL, DOCKER_HUB, DOCKER_HUB_HOST, Endpoint, Registries, Tls
 from host.machine import Machine
 from host.plan.node import Runtime
-from host.runtime import archives, images
+from host.runtime import archives, drop_ins, images, snapshotter, toml_settings, trial
+from host.runtime.drop_ins import Override
+from host.runtime.toml_settings import Values
 from host.subprocesses import CommandFailed, run
 
 CNI_BINARIES = Path("/usr/lib/cni")
@@ -36,6 +39,8 @@ CNI_DIRECTORIES = (CNI_BINARIES, Path("/opt/cni/bin"), Path("/usr/libexec/cni"))
 CNI_PLUGINS = ("bridge", "host-local", "loopback", "portmap")
 # Searched after PATH, which sudo and systemd shorten.
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+# On installed machines. A reboot clears it.
+STATE = Path("/run/steersman/containerd")
 LOAD_TIMEOUT_S = 600.0
 RETRY_S = 0.05
 
@@ -69,7 +74,7 @@ disabled_plugins = [
   netns_mounts_under_state_dir = true
   stream_server_address = "127.0.0.1"
   [plugins."io.containerd.grpc.v1.cri".containerd]
-    snapshotter = "overlayfs"
+    snapshotter = "{snapshotter}"
     default_runtime_name = "{runtime}"
 {runtimes}  [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "{cni}"
@@ -86,8 +91,12 @@ _RUNTIME = """\
         SystemdCgroup = false
 """
 
+CGROUPS = Path("/sys/fs/cgroup")
 CAP_SYS_RESOURCE = 24
 CRUN_FOR_ANY_CONTAINERD = (1, 14, 3)
+# Under no-new-privileges, crun stacks the container's AppArmor profile on its own. containerd's rule for signals misses
+# the stacked name, so the processes of a container cannot signal each other.
+CRUN_STACKING_PROFILES = (1, 14)
 
 
 def program() -> str:
@@ -104,7 +113,14 @@ def cni_directory(candidates: Sequence[Path] = CNI_DIRECTORIES) -> Path:
 
 def installed(node: Machine) -> Runtime:
     """Return the runtime that a node on this machine uses."""
-    return Runtime(program(), cni_directory(), oci_runtime(has_own_cgroup_mounts=bool(node.namespace)))
+    runtime = oci_runtime(has_own_cgroup_mounts=bool(node.namespace))
+    variables = environment_file(node)
+    return Runtime(program(), cni_directory(), runtime, variables if os.access(variables, os.F_OK) else None)
+
+
+def environment_file(node: Machine) -> Path:
+    """Return the file with the variables of a node's containerd, which exists if it has any."""
+    return node.home / "containerd.env"
 
 
 def may_lower_oom_score() -> bool:
@@ -115,13 +131,16 @@ def may_lower_oom_score() -> bool:
     return False
 
 
-def oci_runtime(*, has_own_cgroup_mounts: bool, cgroups: Path = Path("/sys/fs/cgroup")) -> str:
+def oci_runtime(*, has_own_cgroup_mounts: bool, cgroups: Path = CGROUPS, apparmor: Path = trial.APPARMOR) -> str:
     """Return the program that starts containers: crun where it works, since it takes a third of runc's processor time.
 
     Args:
         has_own_cgroup_mounts: whether the machine sees one version of cgroups alone, as those of labs do.
         cgroups: where cgroups are mounted.
+        apparmor: the kernel's parameter that says whether AppArmor is on.
     """
+    if trial.has_apparmor(apparmor) and _version("crun") >= CRUN_STACKING_PROFILES:
+        return "runc"
     controllers = cgroups / "unified" / "cgroup.controllers"
     # crun refuses a mixture: controllers in both versions.
     is_mixture = not has_own_cgroup_mounts and controllers.exists() and bool(controllers.read_text().strip())
@@ -142,22 +161,68 @@ def _version(command: str) -> tuple[int, ...]:
     return tuple(map(int, found[0].split("."))) if found else ()
 
 
-def configure(node: Machine, *, lower_oom_score: bool, registries: Registries, state: Path | None = None) -> bool:
+def configure(
+    node: Machine,
+    *,
+    lower_oom_score: bool,
+    registries: Registries,
+    state: Path | None = None,
+    overrides: Sequence[Override] = (),
+) -> bool:
     """Write the configuration of a node's containerd; return whether one that runs has to be restarted.
 
-    Containers survive the restart. The arguments are those of `configuration`.
+    Containers survive the restart. `overrides` are from drop-ins; `configuration` has the other arguments.
+
+    Raises:
+        DropInError: an override is invalid. Nothing has been written.
     """
-    write_registries(node, registries)
     path = node.home / "containerd.toml"
-    text = configuration(node, lower_oom_score=lower_oom_score, registries=registries, state=state)
-    if path.exists() and path.read_text() == text:
-        return False
-    write_private(path, text.encode())
-    return True
+    text = configuration(
+        node,
+        lower_oom_score=lower_oom_score,
+        registries=registries,
+        state=state,
+        snapshots=snapshotter.choose(node.home),
+    )
+    own = toml_settings.parse(text)
+    if overrides:
+        text = toml_settings.render(drop_ins.merge(own, overrides))
+    has_changed = not path.exists() or path.read_text() != text
+    if has_changed:
+        drop_ins.check(program(), own, overrides)
+    write_registries(node, registries)
+    if has_changed:
+        write_private(path, text.encode())
+    return has_changed
+
+
+def planned_values(home: Path, overrides: Sequence[Override]) -> Values:
+    """Return the configuration that a node with this directory would get, without its registries.
+
+    Raises:
+        DropInError: an override is invalid.
+        OSError: the directory's file system is not writable.
+    """
+    node = Machine("trial", IPv4Address("127.0.0.1"), home)
+    text = configuration(node, lower_oom_score=False, state=STATE, snapshots=snapshotter.choose(home))
+    own = toml_settings.parse(text)
+    drop_ins.check(program(), own, overrides)
+    return drop_ins.merge(own, overrides)
+
+
+def try_container(values: Values) -> None:
+    """Make the images that every node has, and run a hardened container. Raises as `trial.run_container` does."""
+    images.pause()
+    trial.run_container(program(), values, _local())
 
 
 def configuration(
-    node: Machine, *, lower_oom_score: bool, registries: Registries | None = None, state: Path | None = None
+    node: Machine,
+    *,
+    lower_oom_score: bool,
+    registries: Registries | None = None,
+    state: Path | None = None,
+    snapshots: str = snapshotter.OVERLAY,
 ) -> str:
     """Return the text of a node's containerd configuration. It contains the credentials of registries.
 
@@ -166,11 +231,15 @@ def configuration(
         lower_oom_score: whether sandboxes may get a negative OOM score; where they may not, runc fails if it is tried.
         registries: configuration of registries.
         state: folder that a reboot clears; by default one in the node's home.
+        snapshots: name of the snapshotter.
     """
     runtime = oci_runtime(has_own_cgroup_mounts=bool(node.namespace))
+    # Pods that have chosen crun need its handler, even after the default has changed.
+    handlers = ("crun", "runc") if shutil.which("crun") else ("runc",)
     text = _CONFIG.format(
+        snapshotter=snapshots,
         runtime=runtime,
-        runtimes="".join(_RUNTIME.format(name=name) for name in sorted({"runc", runtime})),
+        runtimes="".join(_RUNTIME.format(name=name) for name in handlers),
         home=node.home,
         state=state or node.home / "containerd-state",
         socket=node.containerd_socket,
@@ -192,6 +261,9 @@ def import_own_images(node: Machine, *, timeout_s: float) -> None:
     deadline = time.monotonic() + timeout_s
     while True:
         try:
+            # The default of ctr, for administrators and for the node agent's image volumes.
+            label = f"containerd.io/defaults/snapshotter={_snapshotter_of(node)}"
+            run("ctr", "--address", node.containerd_socket, "namespaces", "label", "k8s.io", label)
             for archive in own:
                 with tempfile.NamedTemporaryFile(dir=node.home, suffix=".tar") as file:
                     file.write(archive)
@@ -215,8 +287,12 @@ def load_archive(node: Machine, archive: Path) -> list[str]:
     except archives.ArchiveError as error:
         raise CommandFailed([str(archive)], str(error)) from error
     command = ("ctr", "--address", node.containerd_socket, "--namespace", "k8s.io", "images")
-    run(*command, "import", *_local(), archive, timeout_s=LOAD_TIMEOUT_S)
+    run(*command, "import", *_local(), f"--snapshotter={_snapshotter_of(node)}", archive, timeout_s=LOAD_TIMEOUT_S)
     return names
+
+
+def _snapshotter_of(node: Machine) -> str:
+    return snapshotter.configured(node.home) or snapshotter.OVERLAY
 
 
 @cache

@@ -13,6 +13,7 @@ import hashlib
 import io
 import json
 import platform
+import shutil
 import subprocess
 import tarfile
 from collections.abc import Mapping, Sequence
@@ -33,6 +34,8 @@ _LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 _EPOCH = "1970-01-01T00:00:00Z"
 # install.sh puts it there if the machine has Debian's dynamic busybox, which the static package would remove.
 STATIC_BUSYBOX = Path("/usr/local/lib/steersman/busybox")
+# Fedora and RHEL keep it outside of PATH. host/system_packages.sh has the same list.
+CATATONIT_DIRECTORIES = f"{SEARCH_PATH}:/usr/libexec/catatonit:/usr/libexec/podman"
 
 
 class ImageSourceError(ClusterError):
@@ -173,13 +176,23 @@ def layout(name: str, layers: Sequence[bytes], config: ImageConfig, *, architect
     return layer(files)
 
 
+def busybox_program() -> Path:
+    """Return the path of busybox; Debian's if it is not installed."""
+    return Path(shutil.which("busybox", path=f"{STATIC_BUSYBOX.parent}:/bin:/sbin") or "/bin/busybox")
+
+
+def pause_program() -> Path:
+    """Return the path of catatonit; Debian's if it is not installed."""
+    return Path(shutil.which("catatonit", path=CATATONIT_DIRECTORIES) or "/usr/bin/catatonit")
+
+
 def busybox(program: Path | None = None, *, name: str = BUSYBOX) -> bytes:
     """Return an image of Debian's static busybox: a link for every applet, root and nobody as users, `sh` as command.
 
     Raises:
         ImageSourceError: the program is missing or does not list its applets.
     """
-    program = program or (STATIC_BUSYBOX if STATIC_BUSYBOX.exists() else Path("/bin/busybox"))
+    program = program or busybox_program()
     content = _program(program, "busybox-static")
     try:
         listed = subprocess.run([program, "--list"], capture_output=True, check=True, text=True, timeout=10)
@@ -205,13 +218,13 @@ def busybox(program: Path | None = None, *, name: str = BUSYBOX) -> bytes:
     return layout(name, [layer(entries)], ImageConfig(command=("sh",)))
 
 
-def pause(program: Path = Path("/usr/bin/catatonit"), *, name: str = PAUSE) -> bytes:
+def pause(program: Path | None = None, *, name: str = PAUSE) -> bytes:
     """Return the image of pod sandboxes: Debian's static catatonit, which reaps orphans.
 
     Raises:
         ImageSourceError: the program is missing.
     """
-    entries = {"catatonit": File(_program(program, "catatonit"), 0o755)}
+    entries = {"catatonit": File(_program(program or pause_program(), "catatonit"), 0o755)}
     return layout(name, [layer(entries)], ImageConfig(entrypoint=("/catatonit", "-P"), user="65535:65535"))
 
 

@@ -6,6 +6,7 @@ import shutil
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import Path
 
 # As in Kubernetes: the services of a node go last, and before them critical pods, such as those of a control plane.
 NODE_OOM_SCORE_ADJ, CONTROL_OOM_SCORE_ADJ = -999, -997
@@ -23,6 +24,7 @@ class Program:
         stop_wait_s: seconds between SIGTERM and SIGKILL.
         niceness: yields the processor to services with a lower value.
         oom_score_adj: the lower, the later the kernel's OOM killer takes it; 0: as any other program.
+        environment_file: lines `NAME='VALUE'`, read at each start. Unlike a unit, it can hold credentials.
     """
 
     name: str
@@ -30,6 +32,7 @@ class Program:
     stop_wait_s: int = 5
     niceness: int = 0
     oom_score_adj: int = 0
+    environment_file: Path | None = None
 
     @property
     def is_own(self) -> bool:
@@ -43,9 +46,11 @@ class Program:
         return [shutil.which(self.command[0]) or self.command[0], *self.command[1:]]
 
     def nice_words(self, log_level: str) -> list[str]:
-        """Return the command line with its niceness, for service managers that have no setting for it."""
+        """Return the command line with its niceness and variables, for service managers without such settings."""
         nice = ["nice", f"--adjustment={self.niceness}"] if self.niceness else []
-        return [*nice, *self.words(log_level)]
+        source = 'set -a; [ ! -e "$0" ] || . "$0"; exec "$@"'
+        shell = ["/bin/sh", "-c", source, str(self.environment_file)] if self.environment_file else []
+        return [*nice, *shell, *self.words(log_level)]
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ import sys
 from steersman._base.formats import UnsupportedFormat
 
 from host import settings
+from host.services import http_proxy
 from host.services.program import Program
 from host.settings import SOCKETS, MachineSettings
 
@@ -51,6 +52,12 @@ def main() -> None:
         from host.addons import cluster
 
         program = cluster.program_of(chosen, name, sys.argv[2].split(","))
+    if name == "ingress":
+        # It calls ACME servers.
+        try:
+            os.environ.update(http_proxy.variables(http_proxy.read(), chosen.internal_hosts))
+        except http_proxy.ProxyError as error:
+            raise SystemExit(f"error: {error}") from None
     words = program.nice_words(chosen.cluster.log_level)
     os.execvp(words[0], words)
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import subprocess
 import sys
 import time
 import xmlrpc.client
 from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,7 +19,7 @@ from typing_extensions import override
 from host.deadline import Deadline
 from host.errors import ClusterError
 from host.machine import Machine
-from host.services import oom_score
+from host.services import http_proxy, oom_score
 from host.services.manager import ServiceManager
 from host.services.program import BUILD_VARIABLE, Program, ProgramState, in_stop_order
 from host.subprocesses import CommandFailed
@@ -194,6 +196,11 @@ class Supervisor(ServiceManager):
         update = read_changes(machine)
         if update is not None:
             restart(update)
+        for state in states(machine):
+            # After many failures the next attempt is minutes away, although the cause may be gone.
+            if state.state == "BACKOFF":
+                with suppress(xmlrpc.client.Fault):
+                    _call(machine, "supervisor.stopProcess", state.name)
         stopped = stopped_services(machine)
         for name in stopped:
             _call(machine, "supervisor.startProcess", name, False)
@@ -204,9 +211,17 @@ class Supervisor(ServiceManager):
         machine.supervisor_socket.unlink(missing_ok=True)
         command = [sys.executable, "-m", "host.services.supervisord", "--configuration", str(machine.supervisor_config)]
         log = machine.logs / "machine.log"
+        # All services would inherit the proxies of the shell, and keep them after a change of the file.
+        variables = http_proxy.without(os.environ) if http_proxy.FILE.exists() else None
         with log.open("wb") as output:
             process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd="/", start_new_session=True
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                cwd="/",
+                env=variables,
+                start_new_session=True,
             )
         if not _eventually(lambda: is_running(machine) or process.poll() is not None, START_S) or process.poll():
             raise CommandFailed(command, log.read_text(errors="replace")[-500:])

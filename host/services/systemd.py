@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Sequence
+from datetime import datetime
 from pathlib import Path
 
 from steersman._base import atomic_file
@@ -132,7 +134,8 @@ class Systemd(ServiceManager):
         if not names:
             return []
         properties = "Id,ActiveState,SubState,MainPID,ExecMainStartTimestamp"
-        shown = run("systemctl", "show", "--timestamp=unix", f"--property={properties}", *names)
+        # --timestamp=unix needs systemd 251.
+        shown = run("env", "TZ=UTC", "systemctl", "show", f"--property={properties}", *names)
         return [
             _state(dict(line.split("=", 1) for line in block.splitlines())) for block in shown.strip().split("\n\n")
         ]
@@ -168,6 +171,7 @@ def unit(program: Program, log_level: str) -> str:
         stop_wait_s=program.stop_wait_s,
         niceness=program.niceness,
         more=_MORE.get(program.name, "")
+        + (f"EnvironmentFile=-{program.environment_file}\n".replace("%", "%%") if program.environment_file else "")
         + (f"OOMScoreAdjust={program.oom_score_adj}\n" if program.oom_score_adj else ""),
     )
 
@@ -186,10 +190,11 @@ def quote(word: str) -> str:
 
 def _state(shown: dict[str, str]) -> ProgramState:
     pid = int(shown.get("MainPID") or 0)
+    started = re.search(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", shown.get("ExecMainStartTimestamp", ""))
     return ProgramState(
         name=shown["Id"].removeprefix(PREFIX).removesuffix(".service"),
         state=shown["SubState"],
         pid=pid,
-        since=float(shown.get("ExecMainStartTimestamp", "").removeprefix("@") or 0),
+        since=datetime.fromisoformat(f"{started[0]}Z").timestamp() if started else 0.0,
         is_failing=not pid and shown["ActiveState"] in ("activating", "failed"),
     )
