@@ -18,7 +18,10 @@ from host.progress import Progress
 from host.settings import PKI, MachineSettings
 
 # The container runtime last: its containers run on, but the node agent reports the node as not ready meanwhile.
-ORDER = ("store", "apiserver", "scheduler", "controllers", "dns", "volumes", "netproxy", "nodeagent", "containerd")
+ORDER = (
+    *("store", "apiserver", "scheduler", "controllers", "cloud-provider", "cloud-controllers"),
+    *("dns", "volumes", "netproxy", "nodeagent", "containerd"),
+)
 
 
 class RestartRefused(ClusterError):
