@@ -27,6 +27,7 @@ from store.config import Certificates, MemberURL, StoreConfig, StoreConfigError
 from store.data_dir import DataDir, DataDirInUse, Recovery
 from store.errors import StoreError
 from store.metrics import StoreMetrics
+from store.raft import peer_discovery
 from store.raft import proposer as kinds
 from store.raft.log.fsync import DataCorrupt
 from store.raft.log.snapshotter import Snapshotter
@@ -102,6 +103,7 @@ class Store:
         self._metrics: list[MetricsServer] = []
         self._publishing: asyncio.Task[None] | None = None
         self._monitoring: asyncio.Task[None] | None = None
+        self._discovering: asyncio.Task[None] | None = None
         self.client_ports: list[int] = []
 
     def _create_proposer(self) -> RaftProposer:
@@ -212,6 +214,9 @@ class Store:
         self.proposer.node.on_configuration = self.network.configure
         self.network.configure(self.proposer.node.configuration)
         self._monitoring = asyncio.create_task(self.network.monitor())
+        if seeds := self.config.discovery_urls:
+            cluster = self._recovery.identity.cluster_id
+            self._discovering = asyncio.create_task(peer_discovery.run(self.network, cluster, seeds))
 
     def _start_metrics(self) -> None:
         registry = CollectorRegistry()
@@ -256,7 +261,7 @@ class Store:
 
     async def stop(self) -> None:
         """Transfer leadership, finish running calls, leave the cluster's traffic and close the data directory."""
-        for task in (self._publishing, self._monitoring):
+        for task in (self._publishing, self._monitoring, self._discovering):
             if task is not None:
                 task.cancel()
                 await asyncio.gather(task, return_exceptions=True)

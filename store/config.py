@@ -87,6 +87,7 @@ class StoreConfig:
     peer_tls: Certificates = field(default_factory=Certificates)
     insecure: bool = False
     serve_peers: bool = False
+    discovery_urls: tuple[str, ...] = ()
     heartbeat_s: float = 0.1
     election_s: float = 0.6
     quota_bytes: int = 2 * 1024**3
@@ -104,6 +105,7 @@ class StoreConfig:
         self._check_access("client", self.client_urls, self.client_tls, plain_on_loopback=True)
         if self.serve_peers:
             self._check_access("peer", self.peer_urls, self.peer_tls, plain_on_loopback=self.insecure)
+            self._check_access("peer", self.discovery_urls, self.peer_tls, plain_on_loopback=self.insecure)
 
     def check_initial(self) -> None:
         """Raise ConfigError if a new member cannot start with this initial cluster."""

@@ -141,6 +141,12 @@ def _add_cluster_flags(group: argparse._ArgumentGroup) -> None:
         metavar="TEXT",
         help="distinguishes clusters with equal URLs",
     )
+    group.add_argument(
+        "--peer-discovery-urls",
+        default="",
+        metavar="URLS",
+        help="peer URLs at which to look for members that do not answer at their own, as after a move to a new network",
+    )
     group.add_argument("--peer-cert-file", type=Path, metavar="FILE", help="PEM certificate for peer connections")
     group.add_argument("--peer-key-file", type=Path, metavar="FILE", help="PEM private key of the certificate")
     group.add_argument("--peer-trusted-ca-file", type=Path, metavar="FILE", help="PEM CA of the members")
@@ -181,6 +187,7 @@ def config_from_flags(arguments: argparse.Namespace) -> StoreConfig:
         initial_cluster=parse_initial_cluster(initial) if initial else {arguments.name: advertised},
         initial_state=arguments.initial_cluster_state,
         cluster_token=arguments.initial_cluster_token,
+        discovery_urls=urls(arguments.peer_discovery_urls),
         metrics_urls=urls(arguments.listen_metrics_urls),
         client_tls=Certificates(
             arguments.cert_file,

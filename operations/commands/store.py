@@ -70,9 +70,19 @@ def _refused(error: grpc.RpcError, url: str) -> CommandError:
 
 @store.command()
 @click.argument("file", type=_FILE)
+@click.option("--data-dir", type=_FILE, help="Read the data directory of a stopped member, to the end of its log.")
 @click.pass_context
-def snapshot(context: click.Context, file: Path) -> None:
-    """Save a backup of a running member to FILE."""
+def snapshot(context: click.Context, file: Path, data_dir: Path | None) -> None:
+    """Save a backup of a member to FILE."""
+    if data_dir is not None:
+        from store.data_dir import DataDirInUse
+        from store.maintenance import offline_backup
+
+        try:
+            click.echo(f"{file}: revision {offline_backup.save(data_dir, file)}")
+        except (DataDirInUse, DataCorrupt, OSError) as error:
+            raise CommandError(str(error)) from error
+        return
     with _channel(context) as member:
         try:
             size = maintenance_client.save(member, file)
@@ -95,15 +105,30 @@ def snapshot(context: click.Context, file: Path) -> None:
     help="Token of the new cluster; the same for all members.",
 )
 @click.option("--bump-revision", type=int, default=BUMP, show_default=True, help="Number to add to the revision.")
+@click.option("--min-revision", type=int, default=0, help="Lowest revision of the new cluster.")
 def restore_command(
-    file: Path, data_dir: Path, name: str, initial_cluster: str | None, initial_cluster_token: str, bump_revision: int
+    file: Path,
+    data_dir: Path,
+    name: str,
+    initial_cluster: str | None,
+    initial_cluster_token: str,
+    bump_revision: int,
+    min_revision: int,
 ) -> None:
     """Create the data directory of a member of a new cluster from the backup in FILE."""
     try:
         cluster = parse_initial_cluster(initial_cluster or f"{name}=http://127.0.0.1:2380")
         if name not in cluster:
             raise CommandError(f"--initial-cluster does not name {name!r}")
-        identity = restore(file, data_dir, name=name, cluster=cluster, token=initial_cluster_token, bump=bump_revision)
+        identity = restore(
+            file,
+            data_dir,
+            name=name,
+            cluster=cluster,
+            token=initial_cluster_token,
+            bump=bump_revision,
+            revision_min=min_revision,
+        )
     except (StoreConfigError, DataCorrupt, OSError) as error:
         raise CommandError(str(error)) from error
     click.echo(f"{data_dir}: member {identity.member_id:x} of cluster {identity.cluster_id:x}")
@@ -129,6 +154,33 @@ def alarms(context: click.Context) -> None:
     with _answering(context) as member:
         for line in maintenance_client.alarms(member):
             click.echo(line)
+
+
+@store.command()
+@click.pass_context
+def status(context: click.Context) -> None:
+    """Print the leader, revision and members that one member knows, as JSON. Needs no quorum."""
+    with _answering(context) as channel:
+        found = maintenance_client.status(channel)
+        members = [] if found.isLearner else maintenance_client.known_members(channel)
+    shown = {
+        "id": f"{found.header.member_id:x}",
+        "leader": f"{found.leader:x}" if found.leader else "",
+        "isLearner": found.isLearner,
+        "revision": found.header.revision,
+        "raftIndex": found.raftIndex,
+        "members": [_describe(member) for member in members],
+    }
+    click.echo(json.dumps(shown, indent=2))
+
+
+@store.command()
+@click.argument("revision", type=click.IntRange(1))
+@click.pass_context
+def advance(context: click.Context, revision: int) -> None:
+    """Raise the revision above REVISION, and compact the store, so that clients of a restored etcd list again."""
+    with _answering(context) as channel:
+        transfer.advance(channel, revision)
 
 
 def _line(event: Event) -> str:
@@ -170,7 +222,7 @@ def import_command(context: click.Context, file: Path) -> None:
 
 @store.group("member")
 def member_group() -> None:
-    """List, add, promote and remove members."""
+    """List, add, promote, update and remove members."""
 
 
 @contextmanager
@@ -241,6 +293,16 @@ def promote_member(context: click.Context, identifier: str) -> None:
     """Give a learner that has caught up a vote."""
     with _answering(context) as channel:
         maintenance_client.promote_member(channel, _member_id(identifier))
+
+
+@member_group.command("update")
+@click.argument("identifier", metavar="ID")
+@click.argument("peer_url")
+@click.pass_context
+def update_member(context: click.Context, identifier: str, peer_url: str) -> None:
+    """Record the new PEER_URL of a member."""
+    with _answering(context) as channel:
+        maintenance_client.update_member(channel, _member_id(identifier), peer_url)
 
 
 @member_group.command("remove")

@@ -21,6 +21,8 @@ from etcd.rpc_pb2 import (
     MemberPromoteResponse,
     MemberRemoveRequest,
     MemberRemoveResponse,
+    MemberUpdateRequest,
+    MemberUpdateResponse,
     RangeRequest,
     RangeResponse,
     SnapshotRequest,
@@ -132,17 +134,25 @@ def members(member: grpc.Channel) -> list[Member]:
     return list(_cluster(member, "MemberList", MemberListRequest(linearizable=True), MemberListResponse).members)
 
 
-def alarms(member: grpc.Channel) -> list[str]:
-    """Return the alarms that a member knows, with cause and remedy. Needs no quorum. Raises grpc.RpcError."""
-    status = member.unary_unary(
+def known_members(member: grpc.Channel) -> list[Member]:
+    """Return the members that one member knows. Needs no quorum. Raises grpc.RpcError."""
+    return list(_cluster(member, "MemberList", MemberListRequest(), MemberListResponse).members)
+
+
+def status(member: grpc.Channel) -> StatusResponse:
+    """Return the status of one member. Needs no quorum. Raises grpc.RpcError."""
+    call = member.unary_unary(
         "/etcdserverpb.Maintenance/Status",
         request_serializer=_serialize,
         response_deserializer=StatusResponse.FromString,
-    )(StatusRequest(), timeout=STATUS_TIMEOUT_S)
-    if not status.errors:
-        return []
-    known = _cluster(member, "MemberList", MemberListRequest(), MemberListResponse).members
-    return describe_alarms(status.errors, {each.ID: _name(each) for each in known})
+    )
+    return call(StatusRequest(), timeout=STATUS_TIMEOUT_S)
+
+
+def alarms(member: grpc.Channel) -> list[str]:
+    """Return the alarms that a member knows, with cause and remedy. Needs no quorum. Raises grpc.RpcError."""
+    errors = status(member).errors
+    return describe_alarms(errors, {each.ID: _name(each) for each in known_members(member)}) if errors else []
 
 
 def _name(member: Member) -> str:
@@ -160,6 +170,11 @@ def add_member(member: grpc.Channel, peer_url: str, *, is_learner: bool) -> Memb
 def promote_member(member: grpc.Channel, identifier: int) -> None:
     """Make a learner a voter. Raises grpc.RpcError, also while the learner has not caught up."""
     _cluster(member, "MemberPromote", MemberPromoteRequest(ID=identifier), MemberPromoteResponse)
+
+
+def update_member(member: grpc.Channel, identifier: int, peer_url: str) -> None:
+    """Change the peer URL of a member. Raises grpc.RpcError."""
+    _cluster(member, "MemberUpdate", MemberUpdateRequest(ID=identifier, peerURLs=[peer_url]), MemberUpdateResponse)
 
 
 def remove_member(member: grpc.Channel, identifier: int) -> None:

@@ -51,6 +51,7 @@ def restore(
     cluster: dict[str, tuple[str, ...]],
     token: str,
     bump: int = BUMP,
+    revision_min: int = 0,
 ) -> Identity:
     """Initialize `data_dir` as member `name` of a new cluster with the data of the backup in `file`.
 
@@ -65,6 +66,7 @@ def restore(
         cluster: peer URLs of all members by name.
         token: distinguishes clusters with equal URLs.
         bump: number of revisions to add.
+        revision_min: lowest revision of the new cluster, if the old one was restored since the backup.
 
     Raises:
         DataCorrupt: the backup is corrupt.
@@ -85,7 +87,7 @@ def restore(
         first_revision=1,
     )
     keyspace = state_machine.keyspace
-    revision = keyspace.revision + bump
+    revision = max(keyspace.revision + bump, revision_min)
     keyspace.load(list(keyspace.live.values()), revision, revision)
     state_machine.members = Members(members)
     state_machine.alarms = set()

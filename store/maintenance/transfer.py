@@ -161,14 +161,31 @@ def import_keys(member: grpc.Channel, path: Path, *, report: Callable[[int], Non
     now = read(RangeRequest(key=ALL, range_end=ALL, count_only=True), timeout=TIMEOUT_S)
     if now.count:
         raise TransferRefused(f"the store has {now.count} keys already; keys can only be imported into an empty one")
-    missing = revision - now.header.revision
-    _send(put, (PutRequest(key=COUNTER) for _ in range(missing)))
-    _call(member, "DeleteRange", DeleteRangeResponse)(DeleteRangeRequest(key=COUNTER), timeout=TIMEOUT_S)
+    _add_revisions(member, revision - now.header.revision)
     written = _send(put, (PutRequest(key=pair.key, value=pair.value) for pair in _exported(path)), report)
-    last = read(RangeRequest(key=ALL, range_end=ALL, count_only=True), timeout=TIMEOUT_S).header.revision
-    # Watches from a revision of the old store have to fail.
-    _call(member, "Compact", CompactionResponse)(CompactionRequest(revision=last, physical=True), timeout=TIMEOUT_S)
+    _compact(member)
     return written
+
+
+def advance(member: grpc.Channel, revision: int) -> None:
+    """Raise the revision of a store above a number, with a write for each, and compact it. Raises grpc.RpcError."""
+    _add_revisions(member, max(1, revision - _current_revision(member)))
+    _compact(member)
+
+
+def _current_revision(member: grpc.Channel) -> int:
+    return int(_call(member, "Range", RangeResponse)(RangeRequest(key=COUNTER), timeout=TIMEOUT_S).header.revision)
+
+
+def _add_revisions(member: grpc.Channel, count: int) -> None:
+    _send(_call(member, "Put", PutResponse), (PutRequest(key=COUNTER) for _ in range(count)))
+    _call(member, "DeleteRange", DeleteRangeResponse)(DeleteRangeRequest(key=COUNTER), timeout=TIMEOUT_S)
+
+
+def _compact(member: grpc.Channel) -> None:
+    """Make watches from a revision of the old store fail."""
+    request = CompactionRequest(revision=_current_revision(member), physical=True)
+    _call(member, "Compact", CompactionResponse)(request, timeout=TIMEOUT_S)
 
 
 def _send(put: Any, requests: Iterator[PutRequest], report: Callable[[int], None] = lambda _count: None) -> int:

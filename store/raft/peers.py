@@ -104,6 +104,11 @@ class _PeerConnection:
         self._write_now: Callable[[bytes], bool] = _cannot_write
         self._task = asyncio.create_task(self._run())
 
+    @property
+    def is_open(self) -> bool:
+        """True if the member has accepted the stream."""
+        return self._open
+
     def send(self, envelopes: list[Envelope]) -> None:
         if not self._open:
             return
@@ -237,6 +242,7 @@ class PeerNetwork(EnvelopeSender):
         self._member = member
         self._peer_urls = peer_urls
         self._connections: dict[int, _PeerConnection] = {}
+        self._configured: dict[int, tuple[str, ...]] = {}
         self._closing: set[asyncio.Task[None]] = set()
 
     def hello(self, member: int) -> Hello:
@@ -262,6 +268,14 @@ class PeerNetwork(EnvelopeSender):
             for connection in self._connections.values():
                 connection.close_if_silent()
 
+    def urls(self) -> dict[int, tuple[str, ...]]:
+        """Return the URLs at which the other members are called."""
+        return {member: connection.urls for member, connection in self._connections.items()}
+
+    def unconnected(self) -> set[int]:
+        """Return the members without an open stream."""
+        return {member for member, connection in self._connections.items() if not connection.is_open}
+
     def set_urls(self, member: int, urls: tuple[str, ...]) -> None:
         """Set the URLs of `member`. It may have been added by a log entry that has not arrived here yet."""
         connection = self._connections.get(member)
@@ -273,8 +287,12 @@ class PeerNetwork(EnvelopeSender):
 
     def configure(self, members: Members) -> None:
         """Connect to new members, and disconnect from removed ones."""
-        for member in members.all():
-            self.set_urls(member.ID, tuple(member.peerURLs))
+        configured = {member.ID: tuple(member.peerURLs) for member in members.all()}
+        for member, urls in configured.items():
+            # A member that has moved stays connected at its new URLs until the log has them.
+            if urls != self._configured.get(member):
+                self.set_urls(member, urls)
+        self._configured = configured
         for removed_member in set(self._connections) & members.removed:
             self._drop(removed_member)
 

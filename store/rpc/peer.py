@@ -186,10 +186,11 @@ class PeerServicer:
             return await done
 
     async def identify(self, raw: bytes) -> bytes:
-        """Return identity and members of the cluster to a member that is joining."""
+        """Return identity and members of the cluster to a member that is joining, or looks for the others."""
         IdentifyRequest.FromString(raw)
         members = self._proposer.node.configuration.all()
-        return IdentifyReply(genesis=self._identity, members=members).SerializeToString()
+        urls = [url for each in self._network.urls().values() for url in each]
+        return IdentifyReply(genesis=self._identity, members=members, peer_urls=urls).SerializeToString()
 
     async def ask(self, raw: bytes) -> bytes:
         """Answer a question that only the leader can answer. Raises OtherCluster."""
