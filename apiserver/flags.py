@@ -105,6 +105,16 @@ def _add_cluster(made: ArgumentParser) -> None:
         help="address at which pods reach this apiserver, through the Service default/kubernetes; empty: not at all",
     )
     group.add_argument(
+        "--peer-config",
+        type=Path,
+        metavar="FILE",
+        help="client configuration that lists the other apiservers; stop serving if one has a newer generation, and "
+        "note that in the file `successor` beside it",
+    )
+    group.add_argument(
+        "--generation", type=int, default=0, metavar="N", help="generation of the store, as steer recover counts it"
+    )
+    group.add_argument(
         "--default-not-ready-toleration-seconds",
         type=int,
         default=300,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from hashlib import sha256
 from ipaddress import IPv4Address
@@ -15,6 +15,8 @@ from steersman._base.log import get_logger
 from steersman.client import Api, connect
 from steersman.config import Context
 from steersman.discovery.v1 import EndpointSlice
+
+from component_base import generations
 
 log = get_logger(__name__)
 
@@ -51,7 +53,7 @@ class ApiserverAddresses:
     """Adds control planes that have joined later to a client, and to its configuration file.
 
     An apiserver that has failed leaves the Service, and comes back, so its address is removed only if there are more
-    than `SERVERS_MAX`.
+    than `SERVERS_MAX`. After the first connection to a newer generation, the client rejects the earlier ones.
     """
 
     def __init__(self, api: Api, context: Context, path: Path | None) -> None:
@@ -65,6 +67,15 @@ class ApiserverAddresses:
         self._api = api
         self._context = context
         self._path = path
+        transport.follow_server_name(api.channel, self._require_generation)
+
+    def _require_generation(self, names: Sequence[str]) -> str:
+        newest = generations.latest(generations.in_names(names))
+        if newest > generations.latest(generations.in_names([self._context.server_name])):
+            log.info("the cluster was recovered; rejecting its former apiservers", generation=newest)
+            self._context = replace(self._context, server_name=generations.server_name(newest))
+            self._save()
+        return self._context.server_name
 
     def note(self, _old: EndpointSlice | None, new: EndpointSlice | None) -> None:
         """Handle a changed EndpointSlice."""
@@ -85,6 +96,9 @@ class ApiserverAddresses:
         transport.add_servers(self._api.channel, added, removed)
         self._context = replace(self._context, server=",".join((*kept, *added)))
         log.info("new apiservers", addresses=added)
+        self._save()
+
+    def _save(self) -> None:
         if self._path is not None:
             try:
                 # It syncs on the event loop, once for each new apiserver.

@@ -6,8 +6,8 @@ import asyncio
 import os
 import socket
 import ssl
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 import grpc
@@ -188,6 +188,7 @@ class Channel:
         self._not_before = 0.0
         self._failure = ""
         self._closed = False
+        self._choose_server_name: Callable[[Sequence[str]], str] | None = None
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -285,6 +286,7 @@ class Channel:
                 starts_here = starts_here and is_absent and self._addresses[0].is_local
                 self._addresses.append(self._addresses.pop(0))
                 continue
+            self._note_server_names()
             self._backoff.reset()
             self._not_before = 0.0
             return True
@@ -351,6 +353,17 @@ class Channel:
         known = {str(one) for one in self._addresses}
         new = {str(one): one for one in map(ServerAddress.parse, addresses)}
         self._addresses += [one for text, one in new.items() if text not in known]
+
+    def follow_server_name(self, choose: Callable[[Sequence[str]], str]) -> None:
+        """Call `choose` with the host names in each server's certificate; later servers need the name it returns."""
+        self._choose_server_name = choose
+        self._note_server_names()
+
+    def _note_server_names(self) -> None:
+        if self._choose_server_name is not None and self._connection is not None:
+            certificate = self._connection.transport.get_extra_info("peercert") or {}
+            names = [name for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS"]
+            self._options = replace(self._options, server_name=self._choose_server_name(names))
 
     def leave_server(self) -> None:
         """Use another server for new calls, because this one does not respond. Without another one, do nothing.

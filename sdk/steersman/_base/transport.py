@@ -7,7 +7,7 @@ gRPC over HTTP/2, so processes with different transports understand each other. 
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from grpcwire.client.channel import Channel, ChannelOptions
@@ -70,6 +70,12 @@ def add_servers(channel: Channel | grpc.aio.Channel, addresses: Sequence[str], r
     """
     if isinstance(channel, Channel):
         channel.add_servers(addresses, removed)
+
+
+def follow_server_name(channel: Channel | grpc.aio.Channel, choose: Callable[[Sequence[str]], str]) -> None:
+    """Derive the name that later servers need from each server's certificate. grpcio keeps its first name."""
+    if isinstance(channel, Channel):
+        channel.follow_server_name(choose)
 
 
 def leave_server(channel: Channel | grpc.aio.Channel) -> None:

@@ -13,4 +13,9 @@ CONTROL_PLANE = frozenset(
 def is_reserved(name: str) -> bool:
     """Return whether a name is reserved for the control plane or a Service, and thus forbidden for nodes."""
     name = name.lower()
-    return name in CONTROL_PLANE or name.startswith("kubernetes.") or name.endswith(".svc") or ".svc." in name
+    return (
+        name in CONTROL_PLANE
+        or name.startswith("kubernetes.")
+        or name.endswith((".svc", ".apiserver"))
+        or ".svc." in name
+    )
