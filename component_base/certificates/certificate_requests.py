@@ -8,15 +8,19 @@ from datetime import datetime
 from pathlib import Path
 
 from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
 from steersman.client import Api
 from steersman.meta.v1.requests_pb2 import DELETED
 from steersman.server.pki import key_pem, new_key, renewal_time, signing_request, write_private
 
-from component_base.certificates.certificate_manager import KUBELET_SERVING
+from component_base.certificates.certificate_manager import KUBELET_CLIENT, KUBELET_SERVING
 from component_base.certificates.renewal import WARNING_TIME
 
 SIGNING_S = 15 * 60.0
+# Annotation of a request: an earlier certificate for the same key, as PEM.
+PREDECESSOR = "steersman.io/predecessor"
 
 
 class RequestRefusedError(Exception):
@@ -38,8 +42,31 @@ async def request_identity(
         RequestRefusedError: the request was denied, or failed.
         ApiError: it could not be made.
     """
-    key = new_key()
+    return await _request(api, CertificateSigningRequest(), signer, subject, names, new_key())
+
+
+async def request_successor(api: Api, identity: bytes) -> bytes:
+    """Request a node's expired identity again, with a join token. Returns and raises as `request_identity`.
+
+    The request is signed with the old key, because a token alone must not take over a node that exists.
+    """
+    certificate = x509.load_pem_x509_certificate(identity)
+    key = load_pem_private_key(identity, password=None)
+    if not isinstance(key, EllipticCurvePrivateKey):
+        raise RequestRefusedError("the key of the expired certificate is not an ECDSA key")
     request = CertificateSigningRequest()
+    request.metadata.annotations[PREDECESSOR] = certificate.public_bytes(Encoding.PEM).decode()
+    return await _request(api, request, KUBELET_CLIENT, certificate.subject, None, key)
+
+
+async def _request(
+    api: Api,
+    request: CertificateSigningRequest,
+    signer: str,
+    subject: x509.Name,
+    names: x509.SubjectAlternativeName | None,
+    key: EllipticCurvePrivateKey,
+) -> bytes:
     request.metadata.generate_name = "csr-"
     request.spec.signer_name = signer
     request.spec.request = signing_request(subject, key, names)

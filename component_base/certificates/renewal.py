@@ -98,10 +98,12 @@ def renew(file: CertificateFile, now: datetime) -> None:
         write_private(file.path, b"".join(file.authority.reissue(file.certificate, now=now)))
 
 
-def renew_due(folder: Path, now: datetime, authority_folder: Path | None = None) -> list[CertificateFile]:
+def renew_due(
+    folder: Path, now: datetime, authority_folder: Path | None = None, *, even_early: bool = False
+) -> list[CertificateFile]:
     """Renew the due certificates in a folder; return the replaced ones.
 
-    The CAs are in the same folder, or in another one.
+    The CAs are in the same folder, or in another one. `even_early` includes certificates that are not valid yet.
 
     Raises:
         OSError: a file cannot be written.
@@ -110,7 +112,8 @@ def renew_due(folder: Path, now: datetime, authority_folder: Path | None = None)
     for authorities_only in (True, False):
         # Renew CAs first, because an identity cannot expire later than its CA.
         for file in read(folder, read_authorities(authority_folder or folder)):
-            if file.is_authority is authorities_only and file.authority is not None and now >= file.renewal_time:
+            is_due = now >= file.renewal_time or (even_early and now < file.certificate.not_valid_before_utc)
+            if file.is_authority is authorities_only and file.authority is not None and is_due:
                 renew(file, now)
                 renewed.append(file)
     return renewed

@@ -25,6 +25,7 @@ from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 
+from component_base.certificates.certificate_requests import PREDECESSOR
 from controllers.certificates import plan
 
 log = structlog.get_logger(__name__)
@@ -33,6 +34,8 @@ MANAGER = "certificate-controller"
 SERVICE_LABEL = "kubernetes.io/service-name"
 BACKDATED = timedelta(minutes=5)
 VALID = timedelta(days=365)
+RECONSIDERED = timedelta(minutes=5)
+RECONSIDER_S = 5.0
 # Retention of decided and of pending requests.
 KEPT_DECIDED, KEPT_PENDING = timedelta(hours=1), timedelta(hours=24)
 
@@ -109,7 +112,11 @@ class CertificateController:
             await self._consider(request)
         elif "Approved" in decided and not decided & {"Denied", "Failed"} and not request.status.certificate:
             await self._sign(request)
-        return await self._forget(request, decided)
+        result = await self._forget(request, decided)
+        # Another node may give up the address, as when two machines have exchanged theirs.
+        is_waiting = not decided and request.spec.signer_name == plan.KUBELET_SERVING
+        is_recent = self._clock.now() - from_timestamp(request.metadata.creation_timestamp) < RECONSIDERED
+        return Result(requeue_after_s=RECONSIDER_S) if is_waiting and is_recent else result
 
     async def _forget(self, request: CertificateSigningRequest, decided: set[str]) -> Result | None:
         age = self._clock.now() - from_timestamp(request.metadata.creation_timestamp)
@@ -131,7 +138,7 @@ class CertificateController:
         part = plan.required_permission(spec.signer_name, asked, spec.username, frozenset(spec.groups))
         if not part or plan.find_refusal(spec.signer_name, asked, frozenset(spec.usages), spec.username):
             return
-        if part == plan.JOINING and await self._read_node(asked.user) is not None:
+        if part == plan.JOINING and await self._read_node(asked.user) is not None and not self._is_successor(request):
             log.warning(
                 "certificate request needs manual approval: the node exists",
                 name=request.metadata.name,
@@ -159,6 +166,10 @@ class CertificateController:
             # Another approver has decided meanwhile.
             return
         log.info("approved certificate request", name=request.metadata.name, user=asked.user)
+
+    def _is_successor(self, request: CertificateSigningRequest) -> bool:
+        authority = x509.load_pem_x509_certificate(self._signer.path.read_bytes())
+        return plan.is_successor(request.spec.request, request.metadata.annotations.get(PREDECESSOR, ""), authority)
 
     async def _read_node(self, user: str) -> Node | None:
         """Read the node of a user from the apiserver, because the informer may not have a new node yet."""

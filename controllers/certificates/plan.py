@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cryptography import x509
+from cryptography.exceptions import InvalidSignature
 from cryptography.x509.oid import NameOID
 from steersman.rules.nodes.reserved_names import is_reserved
 
@@ -120,6 +121,18 @@ def required_permission(signer: str, asked: RequestedIdentity, requester: str, g
     if signer == KUBELET_CLIENT:
         return "selfnodeclient" if asked.user == requester else JOINING
     return "selfnodeserver" if signer == KUBELET_SERVING else ""
+
+
+def is_successor(request_pem: bytes, predecessor_pem: str, authority: x509.Certificate) -> bool:
+    """Return whether a requester holds the key of a certificate that the CA has issued for the same subject."""
+    request = x509.load_pem_x509_csr(request_pem)
+    try:
+        predecessor = x509.load_pem_x509_certificate(predecessor_pem.encode())
+        predecessor.verify_directly_issued_by(authority)
+    except (ValueError, TypeError, InvalidSignature):
+        return False
+    is_same = (request.subject, request.public_key()) == (predecessor.subject, predecessor.public_key())
+    return is_same and request.is_signature_valid
 
 
 def find_foreign_address(asked: RequestedIdentity, node: Node | None, taken: frozenset[str]) -> str:
