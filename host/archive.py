@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import gzip
+import hashlib
+import json
 import re
 import shutil
 import tarfile
@@ -126,7 +128,25 @@ def snapshot_store(file: Path, address: str, pki: Path, *prefix: str) -> None:
     run(*prefix, *store_command(address, pki, "snapshot", file), timeout_s=SNAPSHOT_TIMEOUT_S)
 
 
-def restore_store(snapshot: Path, data: Path, name: str, members: str) -> None:
+def snapshot_stopped_store(file: Path, data: Path, *, is_etcd: bool) -> int:
+    """Save a snapshot of a stopped member from its data directory; return its revision.
+
+    Raises:
+        CommandFailed: the data is damaged.
+        RequirementsMissing: etcd's client is not installed.
+        OSError: a file cannot be read or written.
+    """
+    if not is_etcd:
+        return int(run(*STEER_STORE, "snapshot", f"--data-dir={data}", file, timeout_s=SNAPSHOT_TIMEOUT_S).split()[-1])
+    # A snapshot of etcd is its database, followed by a checksum.
+    shutil.copyfile(data / "member" / "snap" / "db", file)
+    shown = run(_find_etcd_restorer(), "snapshot", "status", file, "--write-out=json", timeout_s=SNAPSHOT_TIMEOUT_S)
+    with file.open("r+b") as content:
+        content.write(hashlib.file_digest(content, "sha256").digest())
+    return int(json.loads(shown)["revision"])
+
+
+def restore_store(snapshot: Path, data: Path, name: str, members: str, *flags: str) -> None:
     """Create the data of a member of a new store.
 
     Args:
@@ -134,11 +154,12 @@ def restore_store(snapshot: Path, data: Path, name: str, members: str) -> None:
         data: folder of the member, which does not exist.
         name: name of the member.
         members: all members, as `--initial-cluster` takes them.
+        flags: further flags of the program.
 
     Raises:
         CommandFailed: the snapshot is damaged.
     """
-    options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}")
+    options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}", *flags)
     run(*STEER_STORE, "restore", snapshot, *options, timeout_s=SNAPSHOT_TIMEOUT_S)
 
 
@@ -150,9 +171,9 @@ def _find_etcd_restorer() -> str:
     raise RequirementsMissing(["etcdutl or etcdctl (Debian package etcd-client), to read a snapshot of etcd"])
 
 
-def restore_etcd(snapshot: Path, data: Path, name: str, members: str) -> None:
+def restore_etcd(snapshot: Path, data: Path, name: str, members: str, *flags: str) -> None:
     """Create the data of a member of a new etcd cluster, as `restore_store` does. Also raises RequirementsMissing."""
     peer_url = dict(each.split("=") for each in members.split(","))[name]
-    options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}")
-    command = (_find_etcd_restorer(), "snapshot", "restore", snapshot, *options)
+    options = (f"--data-dir={data}", f"--name={name}", f"--initial-cluster={members}", *flags)
+    command = (_find_etcd_restorer(), "snapshot", "restore", str(snapshot), *options)
     run(*command, f"--initial-advertise-peer-urls={peer_url}", timeout_s=SNAPSHOT_TIMEOUT_S)

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import re
 import shutil
+import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from steersman._base import atomic_file, file_tree
@@ -18,9 +19,12 @@ from typing_extensions import override
 from host import archive
 from host.archive import BackupError
 from host.membership.shared_keys import FILES
+from host.membership.store_members import read_statuses
 from host.plan.common_flags import initial_cluster
 from host.plan.identities import CLUSTER_AUTHORITY, STORE_AUTHORITY
 from host.subprocesses import CommandFailed
+
+ELECTION_S = 5.0
 
 
 @dataclass(frozen=True)
@@ -50,6 +54,9 @@ class Places:
         members: the members of the store.
         is_etcd: whether the store is etcd.
         registries: the configuration of registries; None: it is in the settings.
+        snapshot: a snapshot to save, in place of one from a running member.
+        cluster_token: distinguishes the stores that are restored from one backup.
+        revision_min: lowest revision of a restored store; etcd ignores it.
     """
 
     settings: Path
@@ -57,6 +64,9 @@ class Places:
     members: Sequence[Member]
     is_etcd: bool
     registries: Path | None = None
+    snapshot: Path | None = None
+    cluster_token: str = "etcd-cluster"
+    revision_min: int = 0
 
 
 class Part:
@@ -139,6 +149,8 @@ class Store(Part):
 
     @override
     def collect(self, places: Places, scratch: Path) -> Mapping[str, Path]:
+        if places.snapshot is not None:
+            return {"store": places.snapshot}
         failures = []
         for member in places.members:
             try:
@@ -152,9 +164,11 @@ class Store(Part):
     def prepare(self, places: Places, extracted: Path) -> None:
         cluster = initial_cluster({member.name: member.address for member in places.members})
         restore = archive.restore_etcd if places.is_etcd else archive.restore_store
+        flags = [f"--initial-cluster-token={places.cluster_token}"]
+        flags += [] if places.is_etcd else [f"--min-revision={places.revision_min}"]
         try:
             for member in places.members:
-                restore(extracted / "store", extracted / f"member-{member.name}", member.name, cluster)
+                restore(extracted / "store", extracted / f"member-{member.name}", member.name, cluster, *flags)
         except CommandFailed as error:
             raise BackupError(f"the store cannot be restored: {error.output.strip()}") from error
 
@@ -175,9 +189,32 @@ def save(places: Places, file: Path) -> int:
     """Save a backup of a running cluster; return its size. The file appears once the backup was read back.
 
     Raises:
-        BackupError: the store does not answer, or the backup could not be read back.
+        BackupError: the store does not answer, or the backup could not be read back. Also after saving the file,
+            if no member has a leader.
         OSError: the file cannot be written, or exists.
     """
+    current = places.members if places.snapshot is not None else _with_leader(places)
+    size = _save(replace(places, members=current or places.members), file)
+    if not current:
+        raise BackupError(
+            f"{file} was saved, but the store has no quorum here, so the file may lack later changes; see steer status"
+        )
+    return size
+
+
+def _with_leader(places: Places) -> list[Member]:
+    """Return the members that have a leader, after waiting for an election that may be running."""
+    ends_s = time.monotonic() + ELECTION_S
+    while True:
+        answers = [
+            (each, read_statuses([each.address], places.pki, each.prefix).get(each.address)) for each in places.members
+        ]
+        found = [member for member, status in answers if status is not None and status.has_leader]
+        if found or not any(status for _, status in answers) or time.monotonic() > ends_s:
+            return found
+
+
+def _save(places: Places, file: Path) -> int:
     with file_tree.temporary_directory(prefix="sb") as directory:
         scratch = Path(directory)
         files = {name: path for part in PARTS for name, path in part.collect(places, scratch).items()}

@@ -17,6 +17,7 @@ from steersman.config import Context
 from steersman.server.pki import Authority, alternative_names, key_pem, new_key, write_identity, write_private
 
 from component_base.certificates import renewal
+from component_base.generations import SERVER_NAME
 from host.plan.identities import CLUSTER_AUTHORITY, STORE_AUTHORITY, IdentityFile
 
 
@@ -45,20 +46,40 @@ def _authority(folder: Path, cluster: str, name: str, now: datetime) -> Authorit
 
 
 def issue(folder: Path, identities: Sequence[IdentityFile], authorities: dict[str, Authority], now: datetime) -> None:
-    """Create missing identities in a folder, and those that lack a host, which a newer version may have added."""
+    """Create the identities that are missing in a folder, damaged, or lack a host."""
     for each in identities:
-        if not _has_hosts(folder / f"{each.name}.pem", each.hosts):
+        if not has_hosts(folder / f"{each.name}.pem", each.hosts):
             authority = authorities[each.authority]
             write_identity(folder, each.name, authority, each.user, groups=each.groups, hosts=each.hosts, now=now)
 
 
-def _has_hosts(identity: Path, hosts: Sequence[str]) -> bool:
-    """Return whether an identity exists and is valid for these hosts."""
-    if not identity.exists():
+def renew_invalid(folder: Path, now: datetime) -> None:
+    """Renew the due certificates in a folder, and the ones that a wrong clock has dated in the future."""
+    renewal.renew_due(folder, now, even_early=True)
+
+
+def find_fault(file: Path, now: datetime) -> str:
+    """Return the reason why the certificate in a file cannot be used now; empty if it can."""
+    try:
+        certificate = x509.load_pem_x509_certificate(file.read_bytes())
+    except (FileNotFoundError, ValueError):
+        return f"{file} is missing or damaged"
+    clock = f"and the clock of this machine says {now:%Y-%m-%d %H:%M} UTC"
+    if now < certificate.not_valid_before_utc:
+        return f"{file} is valid from {certificate.not_valid_before_utc:%Y-%m-%d %H:%M}, {clock}"
+    if now > certificate.not_valid_after_utc:
+        return f"{file} expired on {certificate.not_valid_after_utc:%Y-%m-%d}, {clock}"
+    return ""
+
+
+def has_hosts(identity: Path, hosts: Sequence[str]) -> bool:
+    """Return whether an identity can be read and is valid for these hosts."""
+    try:
+        certificate = x509.load_pem_x509_certificate(identity.read_bytes())
+    except (FileNotFoundError, ValueError):
         return False
     if not hosts:
         return True
-    certificate = x509.load_pem_x509_certificate(identity.read_bytes())
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -92,10 +113,17 @@ def _encryption(key: bytes) -> str:
 def client_context(directory: Path, identity: str, cluster: str, servers: str, scheduler: str = "") -> Context:
     """Return the client configuration of an identity beside the CA. It has the paths of files, which are renewed."""
     file = directory / f"{identity}.pem"
-    return Context(cluster, servers, "apiserver", directory / "ca.crt", file, file, scheduler=scheduler)
+    return Context(cluster, servers, SERVER_NAME, directory / "ca.crt", file, file, scheduler=scheduler)
 
 
-def configure(directory: Path, identities: Sequence[IdentityFile], cluster: str, servers: str, authority: Path) -> None:
+def configure(
+    directory: Path,
+    identities: Sequence[IdentityFile],
+    cluster: str,
+    servers: str,
+    authority: Path,
+    server_name: str = SERVER_NAME,
+) -> None:
     """Write the client configurations of the identities that have one.
 
     Args:
@@ -104,10 +132,13 @@ def configure(directory: Path, identities: Sequence[IdentityFile], cluster: str,
         cluster: name of the cluster.
         servers: addresses of the apiservers.
         authority: certificate of the cluster's CA.
+        server_name: the name that they require of an apiserver.
     """
     for each in identities:
         if each.has_config:
-            context = replace(client_context(directory, each.name, cluster, servers), authority=authority)
+            context = replace(
+                client_context(directory, each.name, cluster, servers), authority=authority, server_name=server_name
+            )
             config.save(directory / f"{each.name}.config", context)
 
 

@@ -38,6 +38,10 @@ class Progress:
             mark = "✓" if ended_well else "✗"
             self._line(f"{mark} {text}  {time.monotonic() - began:.1f} s", final=True)
 
+    def say(self, text: str) -> None:
+        """Show a line between two steps."""
+        self._line(text, final=True)
+
     def warn(self, text: str) -> None:
         """Show a warning between two steps."""
         self._line(f"warning: {text}", final=True)

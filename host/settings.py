@@ -24,6 +24,7 @@ from steersman._base import atomic_file, formats
 from steersman.config import Context
 from steersman.server.pki import write_private
 
+from component_base import generations
 from host import certificates
 from host.errors import ClusterError
 from host.machine import Machine
@@ -65,6 +66,10 @@ class MachineSettings:
         is_complete: whether init or join has ended.
         version: version of Steersman that its services were started in.
         address_ipv6: its second address, with dual stack.
+        generations: the generations of its store, oldest first (`component_base.generations`).
+        has_moved: whether members of the store may answer at other addresses than the store has recorded.
+        recovery: the command of a repair that has not finished; empty: none.
+        is_store_replaced: whether that repair has committed a new store.
     """
 
     name: str
@@ -76,6 +81,20 @@ class MachineSettings:
     is_complete: bool = False
     version: str = steersman.__version__
     address_ipv6: str = ""
+    generations: tuple[int, ...] = ()
+    has_moved: bool = False
+    recovery: str = ""
+    is_store_replaced: bool = False
+
+    @property
+    def generation(self) -> int:
+        """The current generation of its store."""
+        return generations.latest(self.generations)
+
+    @property
+    def server_name(self) -> str:
+        """The name that its clients require of an apiserver."""
+        return generations.server_name(self.generation)
 
     @property
     def is_control_plane(self) -> bool:
@@ -105,7 +124,17 @@ class MachineSettings:
         """Settings of the services of its control plane."""
         # Elected, because another control plane may join at any time.
         return ControlPlane(
-            self.cluster, self.address, HOME, PKI, SOCKETS, self.members, self.is_joining, is_elected=True
+            self.cluster,
+            self.address,
+            HOME,
+            PKI,
+            SOCKETS,
+            self.members,
+            self.is_joining,
+            is_elected=True,
+            generation=self.generation,
+            peer_config=PKI / "nodeagent.config",
+            moved_peers=(self.address, *self.apiservers) if self.has_moved else (),
         )
 
     @property
@@ -136,6 +165,7 @@ class MachineSettings:
         """Return the client configuration of one of its identities."""
         schedulers = ",".join(f"{each.rpartition(':')[0]}:10259" for each in self.servers.split(","))
         context = certificates.client_context(PKI, identity, self.cluster.name, self.servers, schedulers)
+        context = replace(context, server_name=self.server_name)
         # The node agent notes the control planes that have joined after this machine.
         return config.with_further_servers(replace(context, servers_from=PKI / "nodeagent.config"))
 
@@ -172,7 +202,9 @@ def parse(text: str, file: Path) -> MachineSettings:
         check_format(content, file)
         known = {each.name: content[each.name] for each in fields(MachineSettings) if each.name in content}
         cluster = ClusterSettings.from_stored(known.get("cluster", {}), INIT)
-        made = MachineSettings(**{**known, "cluster": cluster, "apiservers": tuple(known.get("apiservers", ()))})
+        known["apiservers"] = tuple(known.get("apiservers", ()))
+        known["generations"] = tuple(map(int, known.get("generations", ())))
+        made = MachineSettings(**{**known, "cluster": cluster})
         IPv4Address(made.address)
         IPv6Address(made.address_ipv6 or "::")
     except (ValueError, TypeError) as error:

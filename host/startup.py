@@ -6,17 +6,20 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
+from datetime import UTC, datetime
 
 from steersman import errors
 from steersman.client import Api, connect
 from steersman.core.v1 import Node
+from steersman.server.pki import AuthorityError
 
 from component_base import registries
+from component_base.certificates import renewal
 from component_base.registries import Registries
 from host import certificates, settings
 from host.deadline import Deadline, wait_for
 from host.errors import ClusterError
+from host.membership import shared_keys
 from host.plan import identities
 from host.plan.identities import IdentityFile
 from host.progress import Progress
@@ -46,19 +49,39 @@ def service_manager(chosen: MachineSettings) -> ServiceManager:
     return PodServices(chosen.machine, outside, MANIFESTS, writable, is_self_hosted=mode == "self-hosted")
 
 
-def _identities(chosen: MachineSettings) -> list[IdentityFile]:
-    control = identities.of_control_plane(chosen.cluster, [chosen.name, chosen.address])
-    return [*control, *identities.of_node(chosen.name, [chosen.address])]
+def identities_of(chosen: MachineSettings) -> list[IdentityFile]:
+    """Return the identities of the services of a machine."""
+    node = identities.of_node(chosen.name, [chosen.address])
+    return [*_control_identities(chosen), *node] if chosen.is_control_plane else node
+
+
+def _control_identities(chosen: MachineSettings) -> list[IdentityFile]:
+    return identities.of_control_plane(chosen.cluster, [chosen.name, chosen.address], chosen.generations)
 
 
 def issue_certificates(chosen: MachineSettings, now: datetime) -> None:
     """Create what is missing of a control plane's certificates. The shared keys are created, unless they exist."""
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
-    certificates.issue(PKI, _identities(chosen), certificates.shared_keys(PKI, chosen.cluster.name, now), now)
+    wanted = [*_control_identities(chosen), *identities.of_node(chosen.name, [chosen.address])]
+    certificates.issue(PKI, wanted, certificates.shared_keys(PKI, chosen.cluster.name, now), now)
+
+
+def refresh_certificates(chosen: MachineSettings, now: datetime) -> None:
+    """Renew the due certificates of a control plane, and issue missing ones. Raises StartFailed without its keys."""
+    # New keys would lock out all other machines, and make the Secrets unreadable.
+    remedy = "copy the file from another control plane, or run steer recover --from-backup FILE"
+    for name in shared_keys.FILES:
+        if not (PKI / name).exists():
+            raise StartFailed(f"{PKI / name} is missing; {remedy}")
+    renewal.renew_due(PKI, now)
+    try:
+        issue_certificates(chosen, now)
+    except AuthorityError as error:
+        raise StartFailed(f"{error}; {remedy}") from error
 
 
 def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> list[str]:
-    """Start all services with existing certificates, and wait until the node is ready. Idempotent.
+    """Start all services of this machine, and wait until its apiserver answers. Idempotent.
 
     Returns:
         The services that were started or restarted.
@@ -68,6 +91,17 @@ def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -
         CommandFailed: a program failed.
         RegistriesError: the configuration of registries is invalid.
     """
+    changed = start_services(chosen, progress)
+    if chosen.is_control_plane:
+        with progress.step("waiting for the apiserver"):
+            runner.run(wait_for_apiserver(chosen, service_manager(chosen)))
+    return changed
+
+
+def start_services(chosen: MachineSettings, progress: Progress) -> list[str]:
+    """Do the part of `start` that needs no other machine."""
+    if chosen.is_control_plane:
+        refresh_certificates(chosen, datetime.now(UTC))
     machine = chosen.machine
     has_new_credentials = _write_files(chosen)
     services = service_manager(chosen)
@@ -76,12 +110,9 @@ def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -
         if has_new_credentials and "containerd" not in changed:
             services.restart("containerd")
     with progress.step("importing images"):
-        readiness.import_images(machine, Deadline(START_DEADLINE_S), _crash_check(services))
+        readiness.import_images(machine, Deadline(START_DEADLINE_S), crash_check(services))
         # After a power failure, units, certificates and images would be empty files, and the machine stay off.
         run("sync", "--file-system", HOME, PKI)
-    if chosen.is_control_plane:
-        with progress.step("waiting for the apiserver"):
-            runner.run(wait_for_apiserver(chosen, services))
     return changed
 
 
@@ -102,10 +133,9 @@ def _write_files(chosen: MachineSettings) -> bool:
     machine = chosen.machine
     for folder in (machine.home, machine.logs, SOCKETS):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    wanted = _identities(chosen) if chosen.is_control_plane else identities.of_node(chosen.name, [])
     # Existing configurations stay: the services add apiservers that join later.
-    new = [each for each in wanted if not (PKI / f"{each.name}.config").exists()]
-    certificates.configure(PKI, new, chosen.cluster.name, chosen.servers, PKI / "ca.crt")
+    new = [each for each in identities_of(chosen) if not (PKI / f"{each.name}.config").exists()]
+    certificates.configure(PKI, new, chosen.cluster.name, chosen.servers, PKI / "ca.crt", chosen.server_name)
     settings.write(chosen)
     # An invalid file must be refused before either is applied.
     http_proxy.read()
@@ -132,7 +162,7 @@ async def wait_for_apiserver(chosen: MachineSettings, services: ServiceManager) 
     deadline = Deadline(START_DEADLINE_S)
     try:
         async with connect(own) as api:
-            await wait_for(answered(api), deadline, _crash_check(services))
+            await wait_for(answered(api), deadline, crash_check(services))
     except TimeoutError as error:
         what = f"the apiserver does not answer after {deadline.waited_s:.0f} s"
         raise StartFailed(_failure(what, services)) from error
@@ -149,13 +179,13 @@ async def _wait_for_node(chosen: MachineSettings, services: ServiceManager) -> N
     deadline = Deadline(START_DEADLINE_S)
     try:
         async with connect(chosen.client("nodeagent")) as api:
-            await wait_for(api.nodes.wait(chosen.name, is_ready), deadline, _crash_check(services))
+            await wait_for(api.nodes.wait(chosen.name, is_ready), deadline, crash_check(services))
     except TimeoutError as error:
         what = f"the node {chosen.name} is not ready after {deadline.waited_s:.0f} s: {reason}"
         raise StartFailed(_failure(what, services)) from error
 
 
-def _crash_check(services: ServiceManager) -> Callable[[], None]:
+def crash_check(services: ServiceManager) -> Callable[[], None]:
     """Return a function that raises StartFailed when a service keeps failing."""
     loops = readiness.CrashLoops(services.states)
 

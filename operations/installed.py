@@ -78,7 +78,7 @@ class InstalledCluster(Cluster):
         yield from checks.check_requirements(
             preflight.needs(machine.cluster, is_control_plane=machine.is_control_plane)
         )
-        yield installation.check_address(machine)
+        yield installation.check_membership(machine)
         command = "steer start" if machine.is_complete else "repeating steer init or steer join"
         yield installation.check_services({machine.name: startup.service_manager(machine)}, command)
         yield installation.check_certificates([PKI], datetime.now(UTC))

@@ -100,6 +100,7 @@ OTHERS: dict[str, str] = {
     "node": "Stop, start and enter machines of a local cluster",
     "proxy": "Serve Kubernetes' REST API on this machine's loopback",
     "reset": "Remove this machine from its cluster",
+    "recover": "Repair this machine in place after an accident",
     "restart": "Restart this machine's services after an upgrade",
     "restore": "Start a local cluster from a backup",
     "store": "Back up, restore and inspect the store",
@@ -111,7 +112,7 @@ OTHERS: dict[str, str] = {
 # The sections of `steer --help` and of docs/cli/reference.md. Each command is in one.
 SECTIONS: dict[str, tuple[str, ...]] = {
     "Run a cluster on this machine": ("up", "down", "node", "image", "certificates", "lab"),
-    "Install a cluster on several machines": ("init", "join", "token", "start", "restart", "reset"),
+    "Install a cluster on several machines": ("init", "join", "token", "start", "restart", "recover", "reset"),
     "Create and change objects": (
         *("apply", "diff", "create", "run", "expose", "edit", "patch", "replace", "set"),
         *("label", "annotate", "delete", "undo", "lint", "kustomize"),

@@ -55,7 +55,7 @@ def renew(files: Mapping[str, CertificateFile], names: Sequence[str]) -> None:
         if file.authority is None:
             raise CommandError(
                 f"the key of the CA of {name} is not on this machine; the services of a node renew their certificates "
-                "through the API, and one whose certificates have expired needs steer reset and steer join"
+                "through the API, and one whose certificates have expired runs steer join again"
             )
     for name, file in chosen.items():
         renewal.renew(file, datetime.now(UTC))

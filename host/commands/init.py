@@ -98,7 +98,7 @@ def init(
             if known is not None or cluster:
                 raise CommandError(
                     "--from-backup restores all settings, on a machine without a cluster; steer init alone continues "
-                    "after a failure, and steer reset deletes what is here"
+                    "after a failure, and steer recover --from-backup restores over the cluster here"
                 )
             cluster = backup.describe(from_backup).values_of(INIT)
         changes = {key: value for key, value in cluster.items() if FLAGS[key].is_changeable}
@@ -115,6 +115,7 @@ def init(
         progress = Progress()
         if from_backup is not None:
             with progress.step(f"reading {from_backup}"):
+                chosen = replace(chosen, generations=backup.generations_in(from_backup))
                 backup.unpack(from_backup, chosen)
         with asyncio.Runner() as runner:
             changed = first_machine.init(chosen, progress, runner, datetime.now(UTC))
@@ -146,7 +147,7 @@ def _settings(
     cluster: dict[str, object],
 ) -> MachineSettings:
     """Return the settings of this machine: what it has, or what the flags say."""
-    from host import address_change
+    from host import addresses
     from host.commands.preflight import (
         check_new_networks,
         default_address,
@@ -154,6 +155,7 @@ def _settings(
         machine_address_ipv6,
         machine_name,
     )
+    from host.recovery import observation
     from host.settings import MachineSettings
 
     if known is not None:
@@ -169,8 +171,13 @@ def _settings(
             address_ipv6=address_ipv6 or known.address_ipv6,
             cluster=known.cluster.changed(fixed),
         )
-        if problem := address_change.describe(known):
-            raise CommandError(problem)
+        if known.is_complete:
+            observation.check_local(known)
+        elif not addresses.is_own(known.address):
+            raise CommandError(
+                f"this machine has an unfinished steer init at {known.address}, which it no longer has; "
+                "run steer reset first"
+            )
         if wanted != known:
             raise CommandError(
                 f"this machine is a control plane of the cluster {known.cluster.name!r}, and keeps its settings; "

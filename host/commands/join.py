@@ -42,6 +42,7 @@ def join(
 
     TOKEN decides whether it becomes a node or also a control plane; "-" reads it from standard input. Nothing is
     changed until the cluster has accepted it. It can be run again after a failure; steer reset undoes it.
+    A node whose certificates have expired joins again in place, with its volumes.
     """
     from steersman.server import logs
 
@@ -57,6 +58,9 @@ def join(
         # Command lines are visible to other users of a computer.
         parsed = JoinToken.parse(sys.stdin.readline() if token == "-" else token)
         known = settings.read()
+        if known is not None and known.is_complete:
+            _join_again(ctx, known, server, parsed, name, address, ipv6_address)
+            return
         servers = [each.strip().removesuffix(":6443") for each in server.split(",")]
         chosen = _settings(known, servers, parsed, name, address)
         preflight.check(
@@ -90,6 +94,39 @@ def join(
                 )
 
 
+def _join_again(
+    ctx: click.Context,
+    known: MachineSettings,
+    server: str,
+    token: JoinToken,
+    name: str | None,
+    address: str | None,
+    address_ipv6: str | None,
+) -> None:
+    """Repair a machine that has lost its connection to the token's cluster."""
+    from steersman.server.pki import write_private
+
+    from host.commands import recover
+    from host.membership import join as joining
+    from host.recovery import observation
+    from host.settings import PKI
+
+    is_same = name in (None, known.name) and joining.is_of_own_cluster(token)
+    is_promotion = token.encryption is not None and not known.is_control_plane
+    if not is_same or is_promotion or not observation.describe(known):
+        raise CommandError(
+            f"this machine is a member of the cluster {known.cluster.name!r} already; steer reset removes it. "
+            "After an accident it joins the same cluster again, with its name and a token for its role"
+        )
+    servers = recover.parse_servers(server)
+    wanted = recover.with_addresses(known, servers, address, address_ipv6)
+    named = replace(known, members={}, apiservers=tuple(servers)).servers
+    invitation = asyncio.run(joining.inquire(named, token, known.name, datetime.now(UTC), is_known=True))
+    # The CA may have been renewed meanwhile.
+    write_private(PKI / "ca.crt", invitation.authority)
+    recover.repair(ctx, known, wanted, servers, token)
+
+
 def _settings(
     known: MachineSettings | None, servers: list[str], token: JoinToken, name: str | None, address: str | None
 ) -> MachineSettings:
@@ -101,10 +138,6 @@ def _settings(
 
     if not all(servers):
         raise CommandError("SERVER is the address of a control plane, or several separated by commas")
-    if known is not None and known.is_complete:
-        raise CommandError(
-            f"this machine is a member of the cluster {known.cluster.name!r} already; steer reset removes it"
-        )
     check_servers(servers)
     chosen = address or addresses.towards(servers[0], APISERVER_PORT)
     if not chosen:

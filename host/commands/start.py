@@ -14,16 +14,19 @@ if TYPE_CHECKING:
     from host.settings import MachineSettings
 
 
-def _own_settings() -> MachineSettings:
-    from host import address_change, settings
+# The other control planes may be starting at the same time.
+QUORUM_PATIENCE_S = 20.0
+
+
+def complete_settings() -> MachineSettings:
+    """Return the settings of this machine. Raises CommandError unless it is part of a cluster."""
+    from host import settings
 
     known = settings.read()
     if known is None:
         raise CommandError("this machine is not part of a cluster; see steer init and steer join")
     if not known.is_complete:
         raise CommandError("this machine has not finished joining its cluster; repeat steer init or steer join")
-    if problem := address_change.describe(known):
-        raise CommandError(problem)
     return known
 
 
@@ -40,10 +43,13 @@ def restart() -> None:
     from host import lock
     from host import restart as restarting
     from host.progress import Progress
+    from host.recovery import observation
 
     with explained(), lock.exclusive("steer restart"):
         logs.configure("steer", level="error")
-        known = _own_settings()
+        known = complete_settings()
+        observation.check_local(known)
+        observation.check_served(known)
         with asyncio.Runner() as runner:
             runner.run(restarting.check_version(known))
             restarting.restart(known, Progress(), runner)
@@ -60,12 +66,19 @@ def start() -> None:
 
     from host import lock, startup
     from host.progress import Progress
+    from host.recovery import observation, quorum
 
     with explained(), lock.exclusive("steer start"):
         logs.configure("steer", level="error")
-        known = _own_settings()
+        known = complete_settings()
+        observation.check_local(known)
         progress = Progress()
         with asyncio.Runner() as runner:
-            started = startup.start(known, progress, runner)
+            started = startup.start_services(known, progress)
+            if known.is_control_plane:
+                with progress.step("waiting for the store"):
+                    observation.check_membership(known, quorum.wait(known, QUORUM_PATIENCE_S))
+                with progress.step("waiting for the apiserver"):
+                    runner.run(startup.wait_for_apiserver(known, startup.service_manager(known)))
             startup.wait_for_node(known, progress, runner)
         click.echo(f"started {', '.join(started)}" if started else "All services are already running.")

@@ -8,8 +8,9 @@ import click
 from steer.columns import cells
 from steer.output import printers
 
-from host import address_change, startup
+from host import startup
 from host.membership.store_alarms import read_alarms
+from host.recovery import observation
 from host.settings import PKI, MachineSettings
 
 
@@ -31,7 +32,7 @@ def show_services(known: MachineSettings) -> bool:
         for state in states
     ]
     click.echo(printers.format_table(["SERVICE", "STATE", "FOR", "LOG"], rows))
-    if problem := address_change.describe(known):
+    if problem := observation.describe(known):
         click.echo(f"\nerror: {problem}", err=True)
         return False
     if known.is_control_plane and (alarms := read_alarms([known.address], PKI)):

@@ -11,8 +11,8 @@ from datetime import datetime
 from pathlib import Path
 
 from component_base.certificates import renewal
-from host import address_change
 from host.doctor.finding import Finding
+from host.recovery import observation
 from host.services.manager import ServiceManager
 from host.settings import MachineSettings
 
@@ -21,10 +21,10 @@ SYNCS, SYNCS_TIME_MAX_S = 21, 5.0
 SYNC_SLOW_S, SYNC_MAX_S, PATIENT_FACTOR = 0.01, 0.5, 10
 
 
-def check_address(chosen: MachineSettings) -> Finding:
-    """Check that the machine still has the address that the cluster knows."""
-    problem = address_change.describe(chosen)
-    return Finding("address", f"{chosen.name} has {chosen.address}", [problem] if problem else [])
+def check_membership(chosen: MachineSettings) -> Finding:
+    """Check that the machine has had none of the accidents that `steer recover` repairs."""
+    problem = observation.describe(chosen)
+    return Finding("membership", f"{chosen.name} has {chosen.address}", [problem] if problem else [])
 
 
 def check_services(machines: Mapping[str, ServiceManager], start_command: str) -> Finding:
@@ -63,8 +63,7 @@ def check_certificates(folders: Iterable[Path], now: datetime) -> Finding:
     if expired := [file for file in files if now > file.expiry_time]:
         failures.append(
             f"{expired[0].path} expired on {expired[0].expiry_time:%Y-%m-%d}, and the clock of this machine says "
-            f"{now:%Y-%m-%d}; if the clock is right, a control plane renews it with steer start or steer up, and a "
-            "node joins again after steer reset"
+            f"{now:%Y-%m-%d}; if the clock is right, steer recover renews it, and steer up in a lab"
         )
     return Finding("certificates", f"all {len(files)} are valid", failures)
 

@@ -4,42 +4,35 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from pathlib import Path
 from typing import TypeVar
 
 import steersman
 from cryptography import x509
-from cryptography.x509.oid import NameOID
 from steersman import errors
 from steersman._client import versions
 from steersman.certificates.v1.certificate_signing_request_pb2 import CertificateSigningRequest
 from steersman.client import Api, connect
 from steersman.clock import from_timestamp
-from steersman.core.v1 import Node
-from steersman.server.pki import alternative_names, new_key, signing_request, write_private
+from steersman.server.pki import new_key, signing_request, write_private
 
-from component_base import registries
-from component_base.certificates.certificate_manager import API_CLIENT, KUBELET_CLIENT, KUBELET_SERVING
-from component_base.certificates.certificate_requests import RequestRefusedError, request_identity
+from component_base import generations, registries
+from component_base.certificates.certificate_manager import API_CLIENT
 from host import self_hosting, settings, startup
 from host.addons import cluster as addons
 from host.errors import ClusterError
-from host.membership import discovery, shared_keys, shared_registries, shared_settings
+from host.membership import discovery, node_identities, shared_keys, shared_registries, shared_settings
 from host.membership.join_token import JoinToken, point
 from host.membership.store_members import StoreMembers
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.settings import PKI, REGISTRIES, MachineSettings
-from host.startup import StartFailed
 
 T = TypeVar("T")
 
-# For each certificate. The work is that of another machine, whose progress cannot be seen here.
-SIGNING_S, PATIENT_SIGNING_S = 60.0, 300.0
 ATTEMPTS_MAX = 4
 # Certificates are valid from some minutes earlier than now, and users compare the times of events.
 CLOCK_SKEW_S = 30.0
@@ -47,6 +40,14 @@ CLOCK_SKEW_S = 30.0
 
 class JoinRefused(ClusterError):
     """This machine cannot join; the message says why and what to do. Nothing has been changed."""
+
+
+def is_of_own_cluster(token: JoinToken) -> bool:
+    """Return False if this machine has the CA of another cluster than the token's."""
+    try:
+        return point(x509.load_pem_x509_certificate((PKI / "ca.crt").read_bytes())) == token.authority
+    except (FileNotFoundError, ValueError):
+        return True
 
 
 def check_repetition(known: MachineSettings, token: JoinToken) -> None:
@@ -62,8 +63,7 @@ def check_repetition(known: MachineSettings, token: JoinToken) -> None:
     anew = "or run steer reset first"
     if known.is_control_plane and not known.is_joining:
         raise JoinRefused(f"this machine has an unfinished steer init; repeat it, {anew}")
-    authority = PKI / "ca.crt"
-    if authority.exists() and point(x509.load_pem_x509_certificate(authority.read_bytes())) != token.authority:
+    if not is_of_own_cluster(token):
         raise JoinRefused(f"this machine has an unfinished join of a different cluster; use its token, {anew}")
     if token.encryption is None and (PKI / "ca.key").exists():
         raise JoinRefused(
@@ -112,10 +112,10 @@ async def inquire(servers: str, token: JoinToken, name: str, now: datetime, *, i
     def clock() -> datetime:
         return now + timedelta(seconds=time.monotonic() - began_s)
 
-    return await _with_retries(lambda: _inquire(servers, token, name, clock, is_known=is_known))
+    return await with_retries(lambda: _inquire(servers, token, name, clock, is_known=is_known))
 
 
-async def _with_retries(calls: Callable[[], Awaitable[T]]) -> T:
+async def with_retries(calls: Callable[[], Awaitable[T]]) -> T:
     """Repeat idempotent calls that an apiserver on a slow machine did not answer in time."""
     for _ in range(ATTEMPTS_MAX - 1):
         with suppress(errors.DeadlineExceeded):
@@ -164,7 +164,7 @@ async def _check_clock(api: Api, clock: Callable[[], datetime]) -> None:
     trial = CertificateSigningRequest()
     trial.metadata.generate_name = "clock-"
     trial.spec.signer_name = API_CLIENT
-    trial.spec.request = signing_request(_subject("clock"), new_key())
+    trial.spec.request = signing_request(node_identities.subject("clock"), new_key())
     trial.spec.usages.append("client auth")
     sent = clock()
     made = await api.certificatesigningrequests.create(trial, dry_run=True)
@@ -197,9 +197,11 @@ def join(
     settings.write(chosen)
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(PKI / "ca.crt", invitation.authority)
+    presented = generations.probe(chosen.servers.split(","), PKI / "ca.crt", discovery.CONNECT_S)
+    chosen = replace(chosen, generations=max(presented.values(), key=generations.latest, default=()))
     if invitation.keys:
         _install_keys(chosen, invitation, now)
-        chosen = _join_store(chosen, progress)
+        chosen = join_store(chosen, progress)
     else:
         _obtain_identities(chosen, invitation, token, progress, runner)
     startup.start(chosen, progress, runner)
@@ -215,9 +217,9 @@ def _obtain_identities(
 ) -> None:
     """Let the cluster sign the identities of a node, and read the credentials of registries with them."""
     with progress.step("certificates"):
-        runner.run(_with_retries(lambda: _request_identities(chosen, token)))
+        runner.run(with_retries(lambda: node_identities.request(chosen, token)))
     if invitation.registries and not REGISTRIES.exists():
-        runner.run(_with_retries(lambda: _write_registries(chosen, invitation.registries)))
+        runner.run(with_retries(lambda: _write_registries(chosen, invitation.registries)))
 
 
 def _install_keys(chosen: MachineSettings, invitation: Invitation, now: datetime) -> None:
@@ -229,7 +231,7 @@ def _install_keys(chosen: MachineSettings, invitation: Invitation, now: datetime
     startup.issue_certificates(chosen, now)
 
 
-def _join_store(chosen: MachineSettings, progress: Progress) -> MachineSettings:
+def join_store(chosen: MachineSettings, progress: Progress) -> MachineSettings:
     """Add this machine to the store as a learner; return its settings with all members."""
     members = StoreMembers(chosen.apiservers, PKI)
     with progress.step("joining the store"):
@@ -252,65 +254,3 @@ async def _write_registries(chosen: MachineSettings, published: str) -> None:
     """Write the cluster's configuration of registries with its credentials, which a machine gets as a node."""
     async with connect(chosen.client("nodeagent")) as api:
         write_private(REGISTRIES, (await shared_registries.with_credentials(api, published)).encode())
-
-
-async def _request_identities(chosen: MachineSettings, token: JoinToken) -> None:
-    """Request the missing identities of a node: the agent's with the token, and the others as the node."""
-    user = f"system:node:{chosen.name}"
-    agent = PKI / "nodeagent.pem"
-    limit_s = PATIENT_SIGNING_S if chosen.cluster.patient else SIGNING_S
-
-    async def save(file: Path, request: Awaitable[bytes]) -> None:
-        async with _signing(limit_s), asyncio.timeout(limit_s):
-            write_private(file, await request)
-
-    if not agent.exists():
-        async with discovery.connect(chosen.servers, (PKI / "ca.crt").read_bytes(), token) as api:
-            await save(agent, request_identity(api, KUBELET_CLIENT, _subject(user, "system:nodes")))
-    async with connect(chosen.client("nodeagent")) as api:
-        await _ensure_node(api, chosen)
-        if not (serving := PKI / "serving.pem").exists():
-            names = alternative_names([chosen.name, chosen.address])
-            await save(serving, request_identity(api, KUBELET_SERVING, _subject(user, "system:nodes"), names))
-        for name, service, groups in (
-            ("netproxy", "system:kube-proxy", ["system:node-proxier"]),
-            ("dns", "system:kube-dns", []),
-        ):
-            if not (file := PKI / f"{name}.pem").exists():
-                await save(file, request_identity(api, API_CLIENT, _subject(service, *groups)))
-
-
-@asynccontextmanager
-async def _signing(limit_s: float = SIGNING_S) -> AsyncIterator[None]:
-    """Say what to do when the cluster refuses a request, or does not sign it in time."""
-    try:
-        yield
-    except RequestRefusedError as error:
-        raise StartFailed(f"the cluster refused a certificate: {error}") from error
-    except TimeoutError as error:
-        raise StartFailed(
-            f"the cluster did not sign a certificate of this machine within {limit_s:g} s; on a control plane, "
-            "steer get csr shows the request, and steer status whether the controllers run; then repeat steer join"
-        ) from error
-
-
-def _subject(user: str, *groups: str) -> x509.Name:
-    attributes = [x509.NameAttribute(NameOID.ORGANIZATION_NAME, group) for group in groups]
-    return x509.Name([*attributes, x509.NameAttribute(NameOID.COMMON_NAME, user)])
-
-
-async def _ensure_node(api: Api, chosen: MachineSettings) -> None:
-    """Create the node with its address, which its server's certificate is signed for. The agent completes it."""
-    node = Node()
-    node.metadata.name = chosen.name
-    try:
-        node = await api.nodes.create(node)
-    except errors.AlreadyExists:
-        node = await api.nodes.get(chosen.name)
-    if chosen.address in [each.address for each in node.status.addresses]:
-        return
-
-    def add_address(current: Node) -> None:
-        current.status.addresses.add(type="InternalIP", address=chosen.address)
-
-    await api.nodes.modify(chosen.name, add_address, status=True)

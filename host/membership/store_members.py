@@ -9,22 +9,25 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import socket
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import TypeVar
-from urllib.parse import urlsplit
 
 from host.deadline import Deadline
 from host.membership.store_command import STEER_STORE, store_command
-from host.plan.common_flags import STORE_PEER_PORT
+from host.membership.store_status import StoreMember, StoreStatus, members_of
+from host.plan.common_flags import STORE_PEER_PORT, STORE_PORT
 from host.subprocesses import CommandFailed, run
 
 T = TypeVar("T")
 
 PROMOTION_S = 60.0
 RETRY_S = 0.2
+CONNECT_S = 2.0
 _REFUSAL_OF_LEARNERS = "rpc not supported for learner"
 # Errors that pass by themselves. etcd is "unhealthy" until its voters have been connected for five seconds, and the
 # others occur while another machine joins or leaves.
@@ -34,34 +37,20 @@ _TRANSIENT = re.compile(
 )
 
 
-@dataclass(frozen=True)
-class StoreMember:
-    """A member of the store.
+def read_statuses(servers: Sequence[str], pki: Path, prefix: Sequence[str] = ()) -> dict[str, StoreStatus]:
+    """Return the members that answer within seconds, by address. `prefix` is a command that enters their network."""
 
-    Attributes:
-        identifier: its ID, hexadecimal.
-        name: its name; empty until it has started.
-        address: its address.
-        is_learner: whether it has no vote.
-    """
+    def ask(server: str) -> StoreStatus | None:
+        try:
+            if not prefix:
+                # Much cheaper than the program, which callers would otherwise start in a loop.
+                socket.create_connection((server, STORE_PORT), CONNECT_S).close()
+            return StoreStatus.parse(run(*prefix, *store_command(server, pki, "status")))
+        except (OSError, CommandFailed):
+            return None
 
-    identifier: str
-    name: str
-    address: str
-    is_learner: bool
-
-    @property
-    def is_voter(self) -> bool:
-        """True if the member has a vote."""
-        return not self.is_learner
-
-    @property
-    def is_started_learner(self) -> bool:
-        """True if the member can get a vote.
-
-        A member that never started was left by a machine that did not finish joining.
-        """
-        return self.is_learner and bool(self.name)
+    with ThreadPoolExecutor(len(servers) or 1) as threads:
+        return {server: each for server, each in zip(servers, threads.map(ask, servers), strict=True) if each}
 
 
 class StoreMembers:
@@ -88,10 +77,7 @@ class StoreMembers:
 
     def all(self) -> list[StoreMember]:
         """Return the members. Raises CommandFailed."""
-        return [
-            StoreMember(each["id"], each["name"], str(urlsplit(each["peerURLs"][0]).hostname), each["isLearner"])
-            for each in json.loads(_retry(lambda: self._store("list", "--output=json")))
-        ]
+        return members_of(json.loads(_retry(lambda: self._store("list", "--output=json"))))
 
     def wait(self) -> None:
         """Wait until a member answers, and unless it is a learner, with a majority behind it. Raises CommandFailed."""
@@ -135,6 +121,38 @@ class StoreMembers:
                 self._store("remove", identifier)
 
         _retry(attempt)
+
+    def make_room(self, name: str, address: str) -> None:
+        """Remove the former member of a machine that joins again, and free its address. Raises CommandFailed."""
+
+        def attempt() -> None:
+            for member in self.all():
+                if member.name == name or (member.address == address and not member.name):
+                    self._store("remove", member.identifier)
+                elif member.address == address:
+                    self._displace(member)
+
+        _retry(attempt)
+
+    def update(self, addresses: Mapping[str, str]) -> None:
+        """Record the addresses of members by name, even if they have exchanged them. Raises CommandFailed."""
+
+        def attempt() -> None:
+            members = self.all()
+            moved = [each for each in members if addresses.get(each.name, each.address) != each.address]
+            wanted = {addresses[each.name] for each in moved}
+            for member in members:
+                if member.address in wanted:
+                    self._displace(member)
+            for member in moved:
+                self._store("update", member.identifier, f"https://{addresses[member.name]}:{STORE_PEER_PORT}")
+
+        _retry(attempt)
+
+    def _displace(self, member: StoreMember) -> None:
+        """Give a member whose address another machine has taken a unique one, at which nothing listens."""
+        unused = IPv4Address("127.0.0.0") + int(member.identifier, 16) % 2**24
+        self._store("update", member.identifier, f"https://{unused}:{STORE_PEER_PORT}")
 
     def wait_for(self, address: str) -> None:
         """Wait until the member at an address has started, because only then it counts as a possible voter.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from host.plan.common_flags import (
     python,
     tls,
 )
-from host.plan.identities import STORE_CLIENT
+from host.plan.identities import store_client_name
 from host.services.program import CONTROL_OOM_SCORE_ADJ, Program
 
 
@@ -34,6 +34,9 @@ class ControlPlane:
         is_elected: whether there may be other control planes, so that schedulers and controllers elect a leader.
         workers: number of processes of the apiserver, and of the ingress addon; 0: by the number of cores.
         is_node: whether the machine also runs pods.
+        generation: generation of its store (`component_base.generations`).
+        peer_config: a client configuration that lists all apiservers; None: the store is never replaced.
+        moved_peers: addresses at which the store looks for members that have moved.
     """
 
     settings: ClusterSettings
@@ -46,6 +49,9 @@ class ControlPlane:
     is_elected: bool = False
     workers: int = 0
     is_node: bool = True
+    generation: int = 0
+    peer_config: Path | None = None
+    moved_peers: Sequence[str] = ()
 
     @property
     def cloud_socket(self) -> Path:
@@ -92,6 +98,8 @@ def apiserver(control: ControlPlane) -> Program:
         f"--etcd-cafile={pki / 'store-ca.crt'}",
         f"--etcd-certfile={store_client}",
         f"--etcd-keyfile={store_client}",
+        *([f"--peer-config={control.peer_config}"] if control.peer_config else []),
+        *([f"--generation={control.generation}"] if control.generation else []),
         *([f"--history-size={history_mb}"] if history_mb != HISTORY_MB else []),
         *control.settings.timers.flags("apiserver"),
         *tls(pki / "apiserver.pem", ca),
@@ -202,14 +210,16 @@ def _store(control: ControlPlane) -> list[str]:
     if not control.settings.etcd:
         if len(control.members) > 1:
             flags.append(f"--initial-cluster={initial_cluster(control.members)}")
-        return python("store", *flags, f"--client-cert-allowed-cn={STORE_CLIENT}")
+        if urls := [f"https://{each}:{STORE_PEER_PORT}" for each in control.moved_peers]:
+            flags.append(f"--peer-discovery-urls={','.join(urls)}")
+        return python("store", *flags, f"--client-cert-allowed-cn={store_client_name(control.generation)}")
     # The flags are etcd's own; it asks for the cluster's members as well where they are not on the loopback, and looks
     # at a client's host names and not at its common name.
     return [
         "etcd",
         *flags,
         "--peer-client-cert-auth",
-        f"--client-cert-allowed-hostname={STORE_CLIENT}",
+        f"--client-cert-allowed-hostname={store_client_name(control.generation)}",
         f"--initial-advertise-peer-urls={peer_url}",
         f"--initial-cluster={initial_cluster(control.members)}",
         "--log-level=warn",

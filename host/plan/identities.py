@@ -13,6 +13,7 @@ from ipaddress import ip_network
 
 from steersman._client import xds
 
+from component_base.generations import latest, server_name
 from host.plan.cluster_settings import ClusterSettings
 
 ADMIN = "kubernetes-admin"
@@ -43,16 +44,24 @@ class IdentityFile:
     has_config: bool = False
 
 
-def of_control_plane(settings: ClusterSettings, hosts: Sequence[str]) -> list[IdentityFile]:
+def store_client_name(generation: int) -> str:
+    """Return the name of the clients that a store accepts. An apiserver of another generation must not write to it."""
+    return f"{STORE_CLIENT}-{generation}" if generation else STORE_CLIENT
+
+
+def of_control_plane(
+    settings: ClusterSettings, hosts: Sequence[str], generations: Sequence[int] = ()
+) -> list[IdentityFile]:
     """Return the identities of control planes, and of the cluster's administrator, valid for some hosts."""
     local = [*hosts, "localhost", "127.0.0.1"]
     cluster_ip = str(ip_network(settings.services)[1])
     apiserver_hosts = ["apiserver", "kubernetes", "kubernetes.default", "kubernetes.default.svc", *local, cluster_ip]
     apiserver_hosts += [host for host in settings.tls_san.split(",") if host and host not in apiserver_hosts]
+    store_client = store_client_name(latest(generations))
     return [
         IdentityFile("store", "store", hosts=["store", *local], authority=STORE_AUTHORITY),
-        IdentityFile("apiserver-store-client", STORE_CLIENT, hosts=[STORE_CLIENT], authority=STORE_AUTHORITY),
-        IdentityFile("apiserver", "kube-apiserver", [MASTERS], apiserver_hosts),
+        IdentityFile("apiserver-store-client", store_client, hosts=[store_client], authority=STORE_AUTHORITY),
+        IdentityFile("apiserver", "kube-apiserver", [MASTERS], [*apiserver_hosts, *map(server_name, generations)]),
         IdentityFile("scheduler", "system:kube-scheduler", hosts=["scheduler", *local], has_config=True),
         IdentityFile("controllers", "system:kube-controller-manager", hosts=["controllers", *local], has_config=True),
         IdentityFile(

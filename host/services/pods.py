@@ -8,7 +8,8 @@ from __future__ import annotations
 import json
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,7 @@ NAMESPACE = "kube-system"
 INSIDE = frozenset({"store", "apiserver", "scheduler", "controllers", "cloud-provider", "cloud-controllers"})
 PREFIX = "steersman-"
 IMPORT_S, START_S = 60.0, 60.0
+END_S = 10.0
 SYSTEM_FOLDERS = tuple(Path(f"/{name}") for name in ("bin", "etc", "lib", "lib64", "sbin", "usr"))
 CRITICAL = "system-node-critical"
 CRITICAL_PRIORITY = 2_000_001_000
@@ -193,7 +195,35 @@ class PodServices(ServiceManager):
         )
 
     def _ctr(self, *words: str) -> str:
-        return run("ctr", "--address", self._machine.containerd_socket, "--namespace", "k8s.io", *words)
+        return _ctr(self._machine, *words)
+
+
+def _ctr(machine: Machine, *words: str) -> str:
+    return run("ctr", "--address", machine.containerd_socket, "--namespace", "k8s.io", *words)
+
+
+def end_containers(machine: Machine, services: Iterable[str]) -> None:
+    """End the containers of these services while the node agent is stopped. Raises CommandFailed."""
+    labels = f'labels."io.kubernetes.pod.namespace"=={NAMESPACE},labels."io.kubernetes.container.name"'
+    containers = set(
+        _ctr(machine, "containers", "list", "--quiet", *(f"{labels}=={each}" for each in services)).split()
+    )
+
+    def running() -> list[str]:
+        tasks = [line.split() for line in _ctr(machine, "tasks", "list").splitlines()[1:]]
+        return [name for name, _, state in tasks if name in containers and state == "RUNNING"]
+
+    for signal in ("SIGTERM", "SIGKILL"):
+        for container in running():
+            # It may have ended meanwhile.
+            with suppress(CommandFailed):
+                _ctr(machine, "tasks", "kill", "--signal", signal, container)
+        deadline = Deadline(END_S)
+        while not deadline.has_passed():
+            if not running():
+                return
+            time.sleep(0.1)
+    raise CommandFailed(["ctr", "tasks", "kill"], f"the containers {', '.join(running())} do not end")
 
 
 # For addons with the strategy Recreate, which would otherwise wait five minutes for an unreachable node.

@@ -62,6 +62,7 @@ def restore(ctx: click.Context, file: Path, name: str | None) -> None:
     """Start a local cluster from the backup in FILE.
 
     Its objects are as they were; pods start again. A cluster of the same name must not exist.
+    A cluster of steer init is restored with steer recover --from-backup.
     """
     from steersman.server import logs
 

@@ -1,4 +1,4 @@
-"""`steer doctor` on computers of a cluster, and computers whose address changes."""
+"""`steer doctor` on computers of a cluster."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.host.computers import PREFIX, SWITCH, Computer, computers, run_at_switch
+from tests.host.computers import SWITCH, Computer, computers, run_at_switch
 from tests.support.eventually import eventually_sync
-from tests.support.installations import ready_nodes, tokens
+from tests.support.installations import tokens
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -22,13 +22,6 @@ def failure(computer: Computer, *words: str) -> str:
     done = computer.run(computer.steer_path, *words, timeout_s=600)
     assert done.code == 1, done
     return done.out + done.err
-
-
-def readdress(computer: Computer, address: str) -> None:
-    """Reboot with another address."""
-    computer.cut_power()
-    computer.address = address
-    computer.switch_on()
 
 
 def test_closed_ports_of_control_planes_are_named(tmp_path: Path) -> None:
@@ -67,33 +60,3 @@ def test_a_closed_vxlan_port_is_named(tmp_path: Path) -> None:
         shell(b, "iptables -I INPUT -p udp --dport 8472 -j DROP")
         said = failure(a, "doctor")
         assert "these nodes use VXLAN; open UDP port 8472" in said
-
-
-def test_machines_with_other_addresses_say_so_and_their_ways_out_work(tmp_path: Path) -> None:
-    with computers(tmp_path, "doc-e", "doc-f") as (a, b):
-        b.steer("join", a.address, tokens(a.steer("init"))[1])
-        a.steer("create", "configmap", "kept")
-
-        old = b.address
-        readdress(b, f"{PREFIX}.12")
-        for command in ("status", "start", "restart", "doctor"):
-            assert f"has changed from {old} to {b.address}" in failure(b, command)
-        b.steer("reset", "--yes")
-        a.steer("delete", "node", b.name, "--ignore-not-found")
-        b.steer("join", a.address, tokens(a.steer("token", "create"))[0])
-        assert ready_nodes(a) == {a.name, b.name}
-
-        old, backup = a.address, str(tmp_path / "moved.backup")
-        readdress(a, f"{PREFIX}.11")
-        assert f"ip address add {old}/32 dev lo" in failure(a, "start")
-        shell(a, f"ip address add {old}/32 dev lo")
-        a.steer("start")
-        a.steer("backup", backup)
-        a.steer("reset", "--yes")
-        a.steer("init", "--from-backup", backup)
-        a.steer("get", "configmap", "kept")
-        assert a.address in a.steer("status")
-        b.steer("reset", "--yes")
-        a.steer("delete", "node", b.name, "--ignore-not-found")
-        b.steer("join", a.address, tokens(a.steer("token", "create"))[0])
-        assert "✗" not in a.steer("doctor")

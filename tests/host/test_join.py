@@ -11,7 +11,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 from steersman.server.pki import Authority
 
-from host.membership import join
+from host.membership import join, node_identities
 from host.membership.discovery import WrongCluster, check_server, select_authority
 from host.membership.join import JoinRefused, check_repetition
 from host.membership.join_token import InvalidJoinToken, JoinToken, point
@@ -92,7 +92,7 @@ def test_a_machine_that_began_to_join_goes_on_in_the_same_way(tmp_path: Path, mo
 
 async def test_a_request_that_is_not_signed_in_time_is_explained() -> None:
     with pytest.raises(StartFailed, match=r"did not sign .* steer get csr shows the request"):
-        async with join._signing(), asyncio.timeout(0):
+        async with node_identities._signing(), asyncio.timeout(0):
             await asyncio.sleep(60)
 
 

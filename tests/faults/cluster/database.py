@@ -1,6 +1,6 @@
 """A PostgreSQL in a StatefulSet.
 
-The pod uses the programs of Debian's package postgresql, which `./dev faults` installs.
+The pod uses the programs of Debian's package postgresql, which `./dev setup` installs.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def node_of_database(cluster: World) -> str:
 
 def start_database(cluster: World) -> None:
     """Start the database with its volume, and wait until it answers."""
-    assert (PROGRAMS / "postgres").exists(), "the package postgresql is missing; ./dev faults installs it"
+    assert (PROGRAMS / "postgres").exists(), "the package postgresql is missing; ./dev setup installs it"
     eventually_sync(lambda: cluster.items("storageclasses"), 60)
     cluster.steer("apply", "-f", "-", stdin=DATABASE)
     cluster.steer("rollout", "status", "statefulset/db", "--timeout", "600s")
