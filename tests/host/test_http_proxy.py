@@ -1,8 +1,17 @@
 """The proxy settings of a machine. test_runtime_settings.py pulls through a proxy."""
 
-import pytest
+import socket
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
+import grpc
+import pytest
+from grpc_health.v1 import health, health_pb2_grpc
+
+from addons.backup.model import MoverPaths, StepFailed
+from addons.backup.mover.restic import Restic
 from host.services import http_proxy
+from nodeagent.workers import probe_handlers
 
 
 @pytest.mark.parametrize(
@@ -31,3 +40,42 @@ def test_an_invalid_line_is_named_without_its_value(tmp_path, line):
     with pytest.raises(http_proxy.ProxyError, match=r"proxy\.env:3: ") as raised:
         http_proxy.read(tmp_path / "proxy.env")
     assert "s3cret" not in str(raised.value)
+
+
+async def test_a_grpc_probe_ignores_the_proxy_of_the_environment(monkeypatch):
+    server = grpc.aio.server()
+    health_pb2_grpc.add_HealthServicer_to_server(health.aio.HealthServicer(), server)
+    port = server.add_insecure_port("127.0.0.1:0")
+    await server.start()
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{closed.getsockname()[1]}")
+        monkeypatch.delenv("no_proxy", raising=False)
+        with_proxy = await probe_handlers._grpc("127.0.0.1", port, "", 30)
+    monkeypatch.delenv("https_proxy")
+    without = await probe_handlers._grpc("127.0.0.1", port, "", 30)
+    await server.stop(None)
+    assert with_proxy == without
+
+
+def test_restic_reaches_s3_through_the_proxy_in_the_secret(tmp_path):
+    asked = []
+
+    class Proxy(BaseHTTPRequestHandler):
+        def do_GET(self):
+            asked.append(self.path)
+            self.send_error(403)
+
+        do_HEAD = do_GET
+
+    with HTTPServer(("127.0.0.1", 0), Proxy) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        for key in ("password", "access-key-id", "secret-access-key"):
+            (tmp_path / key).write_text("secret")
+        (tmp_path / "proxy-url").write_text(f"http://127.0.0.1:{server.server_port}\n")
+        # Go takes no proxy for the loopback network. Without one, this address leads there too.
+        url = f"http://0.0.0.0:{server.server_port}/bucket"
+        with pytest.raises(StepFailed):
+            Restic({"secretName": "s", "s3": {"url": url}}, MoverPaths(secret=tmp_path)).run("snapshots")
+        server.shutdown()
+    assert asked[0].startswith(url)
