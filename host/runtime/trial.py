@@ -40,10 +40,12 @@ _PLACES: Values = {
     ("debug", "address"): "",
     (*CRI, "cni", "conf_dir"): "/run/trial/cni",
 }
-# The configuration may name an address of the machine, which the namespace lacks.
+# The configuration may name an address of the machine, which the namespace lacks. The new /run hides the directories
+# of a login session.
 _CONTAINERD = """
 mount -t tmpfs tmpfs /run
 mkdir /run/trial
+export XDG_RUNTIME_DIR=/run TMPDIR=/run
 mount --no-canonicalize --bind . /run/trial
 ip link set lo up
 { echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind; } 2>/dev/null || :

@@ -48,6 +48,8 @@ def test_a_library_that_cannot_be_imported_is_named(tmp_path, monkeypatch, code,
 
 @pytest.mark.root
 def test_the_trial_of_a_container_leaves_nothing_and_names_a_runtime_that_fails(tmp_path, monkeypatch):
+    # As in a login session.
+    monkeypatch.setenv("XDG_RUNTIME_DIR", "/run/user/0")
     assert not trials.check_container(tmp_path / "data").failures
     assert not list(tmp_path.iterdir())
     for name in ("runc", "crun"):
