@@ -46,6 +46,7 @@ from controllers.persistent_volume.controller import PersistentVolumeController
 from controllers.persistent_volume.deleted_data import PurgeController, RecoveryController
 from controllers.persistent_volume.local_class import LocalClassController
 from controllers.persistent_volume.missing_data import MissingDataController
+from controllers.persistent_volume.orphaned_data import OrphanController
 from controllers.persistent_volume.provisioner import VolumeProvisioner
 from controllers.persistent_volume.temporary_data import TemporaryDataController
 from controllers.pod_certificates.controller import PodCertificateController
@@ -156,7 +157,8 @@ CONTROLLERS: dict[str, Setup] = {
         settings.node_channel and StorageCapacityController(manager, CSIClient(manager, settings.node_channel))
     ),
     "missing-volume-data": lambda manager, settings: (
-        settings.node_channel and MissingDataController(manager, CSIClient(manager, settings.node_channel))
+        settings.node_channel and MissingDataController(manager, CSIClient(manager, settings.node_channel)),
+        settings.node_channel and OrphanController(manager, CSIClient(manager, settings.node_channel)),
     ),
     "temporary-volume-data": lambda manager, settings: (
         settings.node_channel and TemporaryDataController(manager, CSIClient(manager, settings.node_channel))

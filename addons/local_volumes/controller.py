@@ -12,12 +12,12 @@ import csi
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import Int64Value
 from steersman.errors import AlreadyExists, Conflict, Exhausted, FailedPrecondition, Invalid
-from steersman.rules.volumes.local_volumes import TEMPORARY, TOPOLOGY, is_temporary_id, temporary_id
+from steersman.rules.volumes.local_volumes import TEMPORARY, TOPOLOGY, VOLUME_MODE, is_temporary_id, temporary_id
 
 from addons.local_volumes import file_systems, loop_devices, requests, temporary
 from addons.local_volumes.file_systems import BLOCK, EXT4_BYTES_MIN
 from addons.local_volumes.pool import Pool
-from addons.local_volumes.records import Record, allocated_bytes, clone, id_of, is_id
+from addons.local_volumes.records import Record, allocated_bytes, clone, id_of, is_id, read_origin, write_origin
 
 T = TypeVar("T")
 
@@ -88,6 +88,7 @@ class Controller:
             self._pool.make_room(size, may_purge=request.parameters.get(TEMPORARY) != "true")
 
         def fill(image: Path) -> None:
+            write_origin(image.parent, request.parameters)
             if source is not None:
                 clone(source[1], image)
                 temporary.check_intact(image, self._node)
@@ -161,6 +162,9 @@ class Controller:
         """Return the volumes, ordered by ID."""
         page, token = _page(self._pool.volumes.every(), request.starting_token, request.max_entries)
         entries = [csi.ListVolumesResponse.Entry(volume=self._volume(each)) for each in page]
+        for entry, record in zip(entries, page, strict=True):
+            entry.volume.volume_context.update(read_origin(self._pool.volumes.image(record.id).parent))
+            entry.volume.volume_context[VOLUME_MODE] = "Block" if record.kind == BLOCK else "Filesystem"
         return csi.ListVolumesResponse(entries=entries, next_token=token)
 
     def controller_expand_volume(

@@ -63,6 +63,7 @@ def parser() -> argparse.ArgumentParser:
     group.add_argument(
         "--cleanup", action="store_true", help="unmount all volumes of a driver that does not run, and exit"
     )
+    group.add_argument("--list", action="store_true", help="print the volumes and snapshots in the pool, and exit")
     return result
 
 

@@ -6,18 +6,21 @@ import fcntl
 import json
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, replace
-from hashlib import sha256
 from pathlib import Path
 
 from steersman._base import atomic_file, file_tree
 from steersman._base.log import get_logger
+from steersman.rules.volumes.local_volumes import CLAIM, CLASS
+from steersman.rules.volumes.local_volumes import id_of as id_of
 
 log = get_logger(__name__)
 
 _ID = re.compile(r"[0-9a-f]{32}")
 _FICLONE = 0x40049409
+# A file of its own, because earlier releases reject a record with another field.
+_ORIGIN = "origin"
 _UNFINISHED = ".new-"
 
 
@@ -51,9 +54,17 @@ class Record:
         return cls(**json.loads((folder / "record").read_text()))
 
 
-def id_of(name: str) -> str:
-    """Return the ID for a name, so that a repeated request finds what the first one made."""
-    return sha256(name.encode()).hexdigest()[:32]
+def write_origin(folder: Path, parameters: Mapping[str, str]) -> None:
+    """Note the claim and class of a new volume, for the day when its objects are lost."""
+    (folder / _ORIGIN).write_text(json.dumps({key: parameters[key] for key in (CLAIM, CLASS) if key in parameters}))
+
+
+def read_origin(folder: Path) -> dict[str, str]:
+    """Return the note of `write_origin`; empty for a volume without one."""
+    try:
+        return dict(json.loads((folder / _ORIGIN).read_text()))
+    except (OSError, ValueError):
+        return {}
 
 
 def is_id(text: str) -> bool:

@@ -13,7 +13,7 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.persistent_volume_source_pb2 import SecretReference
 from steersman.rules.pods.node_affinity import NodeTerm
 from steersman.rules.volumes.csi_volumes import volume_capability
-from steersman.rules.volumes.local_volumes import DRIVER, KEEP_HOURS, TEMPORARY, is_temporary_id
+from steersman.rules.volumes.local_volumes import CLAIM, CLASS, DRIVER, KEEP_HOURS, TEMPORARY, is_temporary_id
 from steersman.rules.volumes.persistent_volumes import PROVISIONED_BY
 from steersman.rules.volumes.persistent_volumes import StorageClass as ClassValue
 from steersman.storage.v1.storage_class_pb2 import StorageClass
@@ -126,6 +126,9 @@ def create_request(
         if is_local_reader(claim, node.driver):
             capability.access_mode.mode = csi.VolumeCapability.AccessMode.SINGLE_NODE_READER_ONLY
         request.volume_capabilities.append(capability)
+    if node.driver == DRIVER:
+        request.parameters[CLAIM] = f"{claim.metadata.namespace}/{claim.metadata.name}"
+        request.parameters[CLASS] = storage_class.metadata.name
     if node.driver == DRIVER and claim.metadata.annotations.get(TEMPORARY) == "true":
         request.parameters[TEMPORARY] = "true"
     try:

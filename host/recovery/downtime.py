@@ -15,6 +15,7 @@ from host import certificates, settings, startup
 from host.addons.catalog import ADDONS
 from host.deadline import Deadline, wait_for
 from host.progress import Progress
+from host.recovery import volumes
 from host.services import pods
 from host.settings import PKI, MachineSettings
 
@@ -58,6 +59,7 @@ def end(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, beg
             f"the node agent has not reported; see {services.logs_command('nodeagent')}"
         ) from error
     startup.wait_for_node(chosen, progress, runner)
+    runner.run(volumes.adopt_on_all_nodes(chosen) if chosen.is_store_replaced else volumes.adopt_here(chosen))
     return mark_finished(chosen)
 
 

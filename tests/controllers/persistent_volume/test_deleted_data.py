@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from steersman.client import Api
 from steersman.core.v1 import Namespace, PersistentVolume
-from steersman.rules.volumes.local_volumes import KEEP_HOURS, PURGE
+from steersman.rules.volumes.local_volumes import ADOPT, KEEP_HOURS, PURGE
 from steersman.rules.volumes.persistent_volumes import PROVISIONER, SELECTED_NODE, UNDO_OF
 
 from controllers.persistent_volume import tenants
@@ -167,3 +167,37 @@ def test_a_volume_that_an_earlier_release_retained_is_for_the_namespace_of_that_
     released = PersistentVolume(status={"phase": "Released", "last_phase_transition_time": {"seconds": 20}})
     namespace = Namespace(metadata={"uid": "shop", "creation_timestamp": {"seconds": created_s}})
     assert tenants.owns(tenants.tenant_of(namespace), released) == is_owner
+
+
+async def test_a_claim_from_before_its_deletion_gets_its_data_back(local_api, drivers):
+    """The driver has seen a deletion that the objects have not, as after a restore of the store."""
+    api, made = local_api, await new_volume(local_api, "data", "n2")
+    with staged(drivers[1], made) as folder:
+        (folder / "file").write_text("precious")
+    handle = made.spec.persistent_volume_source.csi.volume_handle
+    origin = {"namespace": "default", "name": "data", "uid": made.spec.claim_ref.uid}
+    await api.persistentvolumes.wait(made.metadata.name, lambda found: found.status.phase == "Bound")
+    drivers[1].call("DeletedVolumes", "Keep", volume_id=handle, origin=origin, keep_seconds=600)
+    await api.csinodes.patch("n2", {"metadata": {"labels": {"restarted": "true"}}})
+    await eventually(lambda: drivers[1].call("Controller", "ListVolumes").entries)
+    with staged(drivers[1], made) as folder:
+        assert (folder / "file").read_text() == "precious"
+
+
+async def test_data_without_objects_becomes_a_volume_that_only_an_administrator_hands_out(local_api, drivers):
+    api, lost, _ = local_api, await new_volume(local_api, "data", "n2"), await new_volume(local_api, "known", "n2")
+    with staged(drivers[1], lost) as folder:
+        (folder / "file").write_text("precious")
+    await api.persistentvolumes.patch(lost.metadata.name, {"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
+    await api.persistentvolumes.delete(lost.metadata.name)
+    await delete(api, lost)
+    await api.nodes.patch("n2", {"metadata": {"annotations": {ADOPT: "true"}}})
+    await api.nodes.wait("n2", lambda node: ADOPT not in node.metadata.annotations)
+    [orphan] = [each for each in await api.persistentvolumes.list() if each.metadata.name.startswith("orphan-")]
+    assert (orphan.spec.claim_ref.namespace, orphan.spec.claim_ref.name) == ("default", "data")
+    await undo(api, orphan, "thief")
+    await eventually(lambda: is_refused(api, "thief"))
+    await api.persistentvolumes.patch(orphan.metadata.name, {"spec": {"claimRef": {"uid": None}}})
+    await api.persistentvolumeclaims.create(claim("data", storage_class="local", size="20Mi"))
+    with staged(drivers[1], await bound_volume(api, "data")) as folder:
+        assert (folder / "file").read_text() == "precious"

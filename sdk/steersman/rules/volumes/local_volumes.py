@@ -21,7 +21,18 @@ PURGE = "steersman.io/purge-deleted-volumes"
 # On a VolumeSnapshot, with the value "true": it reserves no space, and is destroyed if the volumes need its space.
 # On a claim: its volume takes no space from the kept data of deleted volumes.
 TEMPORARY = "steersman.io/temporary"
+# On a node: a request to create PersistentVolumes for its volumes that have none.
+ADOPT = "steersman.io/adopt-volumes"
+# The driver notes the first two parameters of a new volume, NAMESPACE/NAME and the class, and lists all three.
+CLAIM = "steersman.io/claim"
+CLASS = "steersman.io/storage-class"
+VOLUME_MODE = "steersman.io/volume-mode"
 _TEMPORARY_PREFIX = "0" * 16
+
+
+def id_of(name: str) -> str:
+    """Return the driver's ID for a name, so that a repeated request finds what the first one made."""
+    return sha256(name.encode()).hexdigest()[:32]
 
 
 def temporary_id(name: str) -> str:
