@@ -38,6 +38,7 @@ from host.services.program import Program
 
 FOLDER = Path("/etc/steersman")
 FILE, PKI, REGISTRIES = FOLDER / "machine.json", FOLDER / "pki", FOLDER / "registries.yaml"
+MEMBER_MARKER = PKI / "store-member"
 MANIFESTS = FOLDER / "manifests"
 HOME = Path("/var/lib/steersman/machine")
 # A backup that is being restored. It is left by an interruption, and replaced by the next attempt.
@@ -133,6 +134,7 @@ class MachineSettings:
             self.is_joining,
             is_elected=True,
             generation=self.generation,
+            member_marker=MEMBER_MARKER,
             peer_config=PKI / "nodeagent.config",
             moved_peers=(self.address, *self.apiservers) if self.has_moved else (),
         )

@@ -19,6 +19,7 @@ from host.commands import preflight, status
 from host.doctor import cluster_checks, installation
 from host.doctor.cluster_checks import Report
 from host.doctor.finding import Finding
+from host.recovery import observation
 from host.settings import FOLDER, HOME, PKI, MachineSettings
 from lab.drivers.driver import Driver
 from operations import checks
@@ -45,6 +46,11 @@ class InstalledCluster(Cluster):
             raise CommandError(f"this machine is not a control plane; run steer {command} on one")
         return self.machine
 
+    def _served_control_plane(self) -> MachineSettings:
+        machine = self._control_plane("addons")
+        observation.check_served(machine)
+        return machine
+
     @override
     def show_status(self) -> bool:
         return status.show_services(self.machine)
@@ -55,11 +61,11 @@ class InstalledCluster(Cluster):
 
     @override
     def show_addons(self) -> None:
-        addon_commands.show(addon_commands.read_states(self._control_plane("addons")))
+        addon_commands.show(addon_commands.read_states(self._served_control_plane()))
 
     @override
     def change_addons(self, *, enable: Sequence[str] = (), disable: Sequence[str] = ()) -> None:
-        addon_commands.change(self._control_plane("addons"), enable, disable)
+        addon_commands.change(self._served_control_plane(), enable, disable)
 
     @override
     def show_certificates(self) -> None:

@@ -8,6 +8,7 @@ import random
 import ssl
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ import structlog
 from etcd.log_pb2 import Identity, MemberAttributes
 from etcd.rpc_pb2 import Member
 from prometheus_client import CollectorRegistry
+from steersman._base import atomic_file
 from steersman._base.formats import UnsupportedFormat
 from steersman.server.grpc_server import GrpcServer
 from steersman.server.run import StartError
@@ -291,10 +293,18 @@ async def open_store(config: StoreConfig) -> Store:
     except (StoreConfigError, DataDirInUse, OSError) as error:
         raise StartError(str(error)) from error
     try:
+        marker = config.member_marker
         if directory.is_new:
+            if marker is not None and marker.exists():
+                # Alone it would serve an empty cluster, and with others it would vote without its log.
+                raise StartError(f"the data of this member is missing in {config.data_dir}; see steer status")
             config.check_initial()
             directory.create(await new_identity(config))
         recovery = directory.recover()
+        if marker is not None and not marker.exists():
+            # A full disk must not keep the member from starting.
+            with suppress(OSError):
+                atomic_file.write(marker, b"")
     except (StoreConfigError, DataCorrupt, UnsupportedFormat, OSError) as error:
         directory.close()
         raise StartError(str(error)) from error

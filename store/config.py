@@ -87,7 +87,6 @@ class StoreConfig:
     peer_tls: Certificates = field(default_factory=Certificates)
     insecure: bool = False
     serve_peers: bool = False
-    discovery_urls: tuple[str, ...] = ()
     heartbeat_s: float = 0.1
     election_s: float = 0.6
     quota_bytes: int = 2 * 1024**3
@@ -97,6 +96,8 @@ class StoreConfig:
     catchup_entries: int = 5_000
     auto_compaction_mode: str = "periodic"
     auto_compaction_retention: float = 0.0
+    discovery_urls: tuple[str, ...] = ()
+    member_marker: Path | None = None
 
     def check(self) -> None:
         """Raise ConfigError if the values contradict each other."""

@@ -142,6 +142,12 @@ def _add_cluster_flags(group: argparse._ArgumentGroup) -> None:
         help="distinguishes clusters with equal URLs",
     )
     group.add_argument(
+        "--member-marker",
+        type=Path,
+        metavar="FILE",
+        help="file outside of --data-dir that records that the member exists, so that it never starts again empty",
+    )
+    group.add_argument(
         "--peer-discovery-urls",
         default="",
         metavar="URLS",
@@ -187,6 +193,7 @@ def config_from_flags(arguments: argparse.Namespace) -> StoreConfig:
         initial_cluster=parse_initial_cluster(initial) if initial else {arguments.name: advertised},
         initial_state=arguments.initial_cluster_state,
         cluster_token=arguments.initial_cluster_token,
+        member_marker=arguments.member_marker,
         discovery_urls=urls(arguments.peer_discovery_urls),
         metrics_urls=urls(arguments.listen_metrics_urls),
         client_tls=Certificates(

@@ -88,6 +88,7 @@ def init(
     from host.commands import addons as addon_commands
     from host.commands import preflight
     from host.commands.admin import explain_sudo, save_context, steer_command
+    from host.commands.start import start_member
     from host.commands.token import print_join_commands
     from host.progress import Progress
 
@@ -118,7 +119,8 @@ def init(
                 chosen = replace(chosen, generations=backup.generations_in(from_backup))
                 backup.unpack(from_backup, chosen)
         with asyncio.Runner() as runner:
-            changed = first_machine.init(chosen, progress, runner, datetime.now(UTC))
+            changed = start_member(chosen, progress) if chosen.is_complete else []
+            changed += first_machine.init(chosen, progress, runner, datetime.now(UTC))
             if addons:
                 addon_commands.apply(chosen, progress, runner, enable=addons)
             if from_backup is not None:
@@ -127,7 +129,7 @@ def init(
                 addon_commands.warn(runner.run(addon_cluster.wait(chosen)))
             config = save_context(ctx, chosen)
             if known is not None and known.is_complete:
-                what = f"restarted {', '.join(changed)}" if changed else "nothing was changed"
+                what = f"restarted {', '.join(dict.fromkeys(changed))}" if changed else "nothing was changed"
                 if changes:
                     runner.run(first_machine.change_settings(chosen, changes))
                     what = "run steer restart on each machine to apply the settings"

@@ -145,7 +145,7 @@ def repair(
         click.echo("This machine needs no repair.")
         return
     click.echo(f"\nThe node {chosen.name} ({chosen.address}) is ready in the cluster {chosen.cluster.name!r}.")
-    if chosen.is_control_plane and chosen.address != known.address:
+    if chosen.is_control_plane and chosen.address != known.address and not servers:
         click.echo(f"On machines that no longer find a control plane, run: {RECOVER} --server {chosen.address}")
 
 
@@ -190,6 +190,7 @@ def _report(outcome: Outcome) -> None:
         click.echo(f"To return to its former objects: {FROM_BACKUP} {outcome.saved / BACKUP}")
     elif (outcome.saved / "member").exists():
         click.echo(f"The files of its former store are in {outcome.saved}.")
+    click.echo("Volumes that its objects do not know appear in steer get pv as orphan-ID.")
     for name in outcome.former:
         click.echo(f"On {name}, run {RECOVER} --server {chosen.address}; if it is lost, run steer delete node {name}")
     problems = [

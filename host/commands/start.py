@@ -11,11 +11,24 @@ from steer.errors import CommandError
 from host.commands.errors import explained
 
 if TYPE_CHECKING:
+    from host.progress import Progress
     from host.settings import MachineSettings
 
 
 # The other control planes may be starting at the same time.
 QUORUM_PATIENCE_S = 20.0
+
+
+def start_member(known: MachineSettings, progress: Progress) -> list[str]:
+    """Start the services, and return the ones that were stopped. Raises RecoveryError soon if the store cannot work."""
+    from host import startup
+    from host.recovery import observation, quorum
+
+    started = startup.start_services(known, progress)
+    if known.is_control_plane:
+        with progress.step("waiting for the store"):
+            observation.check_membership(known, quorum.wait(known, QUORUM_PATIENCE_S * observation.patience(known)))
+    return started
 
 
 def complete_settings() -> MachineSettings:
@@ -66,7 +79,7 @@ def start() -> None:
 
     from host import lock, startup
     from host.progress import Progress
-    from host.recovery import observation, quorum
+    from host.recovery import observation
 
     with explained(), lock.exclusive("steer start"):
         logs.configure("steer", level="error")
@@ -74,10 +87,8 @@ def start() -> None:
         observation.check_local(known)
         progress = Progress()
         with asyncio.Runner() as runner:
-            started = startup.start_services(known, progress)
+            started = start_member(known, progress)
             if known.is_control_plane:
-                with progress.step("waiting for the store"):
-                    observation.check_membership(known, quorum.wait(known, QUORUM_PATIENCE_S))
                 with progress.step("waiting for the apiserver"):
                     runner.run(startup.wait_for_apiserver(known, startup.service_manager(known)))
             startup.wait_for_node(known, progress, runner)

@@ -26,10 +26,12 @@ def token() -> None:
 
 def _own_settings() -> MachineSettings:
     from host import settings
+    from host.recovery import observation
 
     known = settings.read()
     if known is None or not known.is_control_plane:
         raise CommandError("this machine is not a control plane; run the command on one, as root")
+    observation.check_served(known)
     return known
 
 

@@ -37,6 +37,7 @@ class ControlPlane:
         generation: generation of its store (`component_base.generations`).
         peer_config: a client configuration that lists all apiservers; None: the store is never replaced.
         moved_peers: addresses at which the store looks for members that have moved.
+        member_marker: a file that keeps the store from starting empty once it has had data.
     """
 
     settings: ClusterSettings
@@ -52,6 +53,7 @@ class ControlPlane:
     generation: int = 0
     peer_config: Path | None = None
     moved_peers: Sequence[str] = ()
+    member_marker: Path | None = None
 
     @property
     def cloud_socket(self) -> Path:
@@ -210,6 +212,8 @@ def _store(control: ControlPlane) -> list[str]:
     if not control.settings.etcd:
         if len(control.members) > 1:
             flags.append(f"--initial-cluster={initial_cluster(control.members)}")
+        if control.member_marker is not None:
+            flags.append(f"--member-marker={control.member_marker}")
         if urls := [f"https://{each}:{STORE_PEER_PORT}" for each in control.moved_peers]:
             flags.append(f"--peer-discovery-urls={','.join(urls)}")
         return python("store", *flags, f"--client-cert-allowed-cn={store_client_name(control.generation)}")

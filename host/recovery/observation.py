@@ -26,7 +26,7 @@ from host.settings import PKI, MachineSettings
 HANDSHAKE_S = 2.5
 REQUEST_S = 8.0
 # For the clusters of `--patient`.
-PATIENT_FACTOR = 4
+PATIENT_FACTOR = 3
 
 
 def local(chosen: MachineSettings) -> Observation:
@@ -63,7 +63,7 @@ def observe(chosen: MachineSettings, further: Sequence[str] = ()) -> Observation
     servers = tuple(dict.fromkeys((*further, *seen.servers)))
     states = startup.service_manager(chosen).states()
     with ThreadPoolExecutor(1) as thread:
-        stores = thread.submit(read_statuses, servers if chosen.is_control_plane else (), PKI)
+        stores = thread.submit(ask_stores, servers if chosen.is_control_plane else ())
         seen = replace(seen, servers=servers, apiservers=ask_apiservers(chosen, servers), stores=stores.result())
     # Without a leader, the request would only wait for its timeout.
     may_be_served = not chosen.is_control_plane or any(each.has_leader for each in seen.stores.values())
@@ -76,11 +76,20 @@ def observe(chosen: MachineSettings, further: Sequence[str] = ()) -> Observation
     return replace(seen, is_store_broken=is_broken, is_running=not is_stopped)
 
 
+def ask_stores(servers: Sequence[str]) -> dict[str, StoreStatus]:
+    """Return the members of the store that answer, by address."""
+    answers = read_statuses(servers, PKI)
+    if any(each.has_leader and not each.is_learner for each in answers.values()):
+        return answers
+    # A learner of etcd never forgets its leader.
+    return {address: replace(each, has_leader=False) for address, each in answers.items()}
+
+
 def ask_apiservers(chosen: MachineSettings, servers: Iterable[str]) -> dict[str, tuple[int, ...]]:
     """Return the generations of the apiservers that answer, by address."""
     with suppress(OSError):
         with_ports = [f"{each}:{APISERVER_PORT}" for each in servers]
-        answers = generations.probe(with_ports, PKI / "ca.crt", _stretched(HANDSHAKE_S, chosen))
+        answers = generations.probe(with_ports, PKI / "ca.crt", HANDSHAKE_S * patience(chosen))
         return {_host(server): each for server, each in answers.items()}
     return {}
 
@@ -126,7 +135,7 @@ def _is_served(chosen: MachineSettings, apiservers: Iterable[str]) -> bool:
 async def _answers(chosen: MachineSettings, servers: str) -> bool:
     try:
         async with (
-            asyncio.timeout(_stretched(REQUEST_S, chosen)),
+            asyncio.timeout(REQUEST_S * patience(chosen)),
             connect(replace(_agent_context(chosen), server=servers)) as api,
         ):
             api.wait_for_server = False
@@ -146,8 +155,9 @@ def _agent_context(chosen: MachineSettings) -> Context:
         return chosen.client("nodeagent")
 
 
-def _stretched(limit_s: float, chosen: MachineSettings) -> float:
-    return limit_s * (PATIENT_FACTOR if chosen.cluster.patient else 1)
+def patience(chosen: MachineSettings) -> int:
+    """Return the factor for the time in which other machines have to answer."""
+    return PATIENT_FACTOR if chosen.cluster.patient else 1
 
 
 def _host(server: str) -> str:

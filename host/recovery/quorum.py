@@ -7,11 +7,10 @@ from dataclasses import replace
 
 from host import startup
 from host.deadline import Deadline
-from host.membership.store_members import read_statuses
 from host.membership.store_status import StoreStatus
 from host.recovery import accidents, observation
 from host.recovery.accidents import Accident, RecoveryError
-from host.settings import PKI, MachineSettings
+from host.settings import MachineSettings
 
 RETRY_S = 0.3
 # etcd answers no client until it has a leader, so this much silence counts as a missing quorum.
@@ -22,12 +21,13 @@ class NoQuorum(RecoveryError):
     """The services run, and wait for other control planes."""
 
 
-def wait(chosen: MachineSettings, patience_s: float) -> dict[str, StoreStatus]:
-    """Return the members that answer, by address, as soon as one has a leader.
+def wait(chosen: MachineSettings, patience_s: float, *, needs_own: bool = True) -> dict[str, StoreStatus]:
+    """Return the members that answer, by address, as soon as the store works.
 
     Args:
         chosen: the settings of this control plane, whose services were started.
         patience_s: time for a majority of the voters to answer at all.
+        needs_own: whether the member of this machine has to have a leader, and not just any member.
 
     Raises:
         NoQuorum: no member has a leader.
@@ -38,8 +38,9 @@ def wait(chosen: MachineSettings, patience_s: float) -> dict[str, StoreStatus]:
     began_s = time.monotonic()
     while True:
         seen = observation.local(chosen)
-        seen = replace(seen, stores=read_statuses(seen.servers, PKI))
-        if any(each.has_leader for each in seen.stores.values()):
+        seen = replace(seen, stores=observation.ask_stores(seen.servers))
+        working = [address for address, each in seen.stores.items() if each.has_leader]
+        if chosen.address in working or (working and not needs_own):
             return dict(seen.stores)
         if seen.is_superseded:
             raise RecoveryError(accidents.explain(Accident.SUPERSEDED, seen))
@@ -52,6 +53,9 @@ def wait(chosen: MachineSettings, patience_s: float) -> dict[str, StoreStatus]:
             is_minority = sum(not each.is_learner for each in seen.stores.values()) <= own.voters / 2
         else:
             is_minority = chosen.cluster.etcd and len(seen.servers) > 1 and waited_s > ETCD_SILENCE_S
-        if (is_minority and waited_s > patience_s) or deadline.has_passed():
+        if working and deadline.has_passed():
+            log = startup.service_manager(chosen).logs_command("store")
+            raise RecoveryError(f"the store works at {working[0]}, but the member of this machine does not; see {log}")
+        if (is_minority and not working and waited_s > patience_s) or deadline.has_passed():
             raise NoQuorum(accidents.explain(Accident.NO_QUORUM, seen))
         time.sleep(RETRY_S)

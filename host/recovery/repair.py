@@ -157,15 +157,19 @@ class Repair:
     def _rejoin(self, chosen: MachineSettings, *, is_new_member: bool) -> None:
         """Record where the members answer, and give the learners their votes."""
         try:
-            answers = quorum.wait(chosen, QUORUM_PATIENCE_S)
+            answers = quorum.wait(chosen, QUORUM_PATIENCE_S, needs_own=False)
         except quorum.NoQuorum:
             downtime.mark_finished(chosen)
             raise
         members = StoreMembers(sorted(answers, key=lambda each: not answers[each].has_leader), PKI)
         if not is_new_member:
             members.update({**addresses_by_name(answers), chosen.name: chosen.address})
+        if chosen.address not in answers or not answers[chosen.address].has_leader:
+            answers = quorum.wait(chosen, QUORUM_PATIENCE_S)
         members.wait_for(chosen.address)
-        members.promote()
+        # A learner that is off, or waits for its own repair, cannot catch up.
+        if all(each.address in answers for each in members.all() if each.is_started_learner):
+            members.promote()
 
 
 def _current_apiservers(seen: Observation) -> list[str]:

@@ -17,7 +17,7 @@ from steersman.server.pki import write_private
 
 from host import archive, backup, backup_parts
 from host.membership.shared_keys import FILES
-from host.settings import PKI, MachineSettings
+from host.settings import MEMBER_MARKER, PKI, MachineSettings
 
 BACKUP = "cluster.backup"
 
@@ -65,6 +65,7 @@ def set_aside(chosen: MachineSettings, directory: Path) -> None:
     if (member := _top(chosen) / "member").exists():
         atomic_file.make_directory(directory, 0o700)
         atomic_file.rename(member, directory / "member")
+    MEMBER_MARKER.unlink(missing_ok=True)
 
 
 def install_staged(chosen: MachineSettings) -> None:

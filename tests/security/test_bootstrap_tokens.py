@@ -31,7 +31,7 @@ async def test_asking_for_the_identity_of_a_node_that_exists(served: Served, tru
     assert not (await trusting.certificatesigningrequests.get("n1")).status.conditions
 
 
-@pytest.mark.parametrize("name", ["apiserver", "localhost", "kubernetes.default.svc"])
+@pytest.mark.parametrize("name", ["apiserver", "generation-1.apiserver", "localhost", "kubernetes.default.svc"])
 async def test_joining_by_a_name_of_the_control_plane(served: Served, trusting: Api, name: str) -> None:
     await trusting.secrets.create(bootstrap_token())
     machine = served.without_certificate("abcdef.0123456789abcdef")

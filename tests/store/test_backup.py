@@ -104,3 +104,21 @@ async def test_an_unreachable_member_is_reported_in_one_line() -> None:
     result = await steer_store("--endpoint", "http://127.0.0.1:1", "history", "a")
     assert result.exit_code != 0
     assert "127.0.0.1:1" in str(result.exception or result.output)
+
+
+async def test_the_backup_of_a_killed_member_has_its_last_write(processes, tmp_path):
+    """The commit index on the disk lags behind that write."""
+    (old,) = processes
+    client = Client(old.start().target)
+    last = (await client.put(b"last", b"word")).header.revision
+    await client.close()
+    save = ("snapshot", "--data-dir", str(old.folder), str(tmp_path / "backup"))
+    assert (await steer_store(*save)).exit_code, "the member still runs"
+    old.kill()
+    assert (await steer_store(*save)).output.endswith(f"revision {last}\n")
+    await steer_store("restore", save[-1], "--data-dir", str(tmp_path / "new"), "--min-revision", str(5 * 10**9))
+    processes.append(StoreProcess(tmp_path / "new").start())
+    client = Client(processes[1].target)
+    response = await client.range(b"last")
+    await client.close()
+    assert (response.kvs[0].value, response.header.revision) == (b"word", 5 * 10**9)

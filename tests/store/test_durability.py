@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import random
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.store.client import Client, Refused
-from tests.store.process import StoreProcess
+from tests.store.process import StoreProcess, free_port
 from tests.support.eventually import eventually
 
 
@@ -119,3 +121,12 @@ def test_invalid_flags_are_named(tmp_path: Path, flags: list[str], message: str)
     assert process.wait() == 1
     assert message in process.output()
     assert "Traceback" not in process.output()
+
+
+def test_a_member_that_has_lost_its_data_does_not_start_empty(tmp_path):
+    marker = f"--member-marker={tmp_path / 'marker'}"
+    StoreProcess(tmp_path / "mounted", marker).start().kill()
+    command = [sys.executable, "-m", "store", marker, f"--data-dir={tmp_path / 'unmounted'}"]
+    command.append(f"--listen-client-urls=http://127.0.0.1:{free_port()}")
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+    assert done.returncode == 1 and "the data of this member is missing" in done.stderr
