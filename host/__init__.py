@@ -9,6 +9,7 @@
     deadline.py            deadlines that follow the progress of a slow machine
     certificates.py        CAs, identities and client configurations
     settings.py, lock.py   its settings, and one command at a time that changes them
+    data_directory/        its data on another disk
     restart.py, reset.py
     backup_parts.py        the parts of every backup; backup.py has the places of a machine
     load_balancers.py      addresses for Services of the type LoadBalancer

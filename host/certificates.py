@@ -46,9 +46,9 @@ def _authority(folder: Path, cluster: str, name: str, now: datetime) -> Authorit
 
 
 def issue(folder: Path, identities: Sequence[IdentityFile], authorities: dict[str, Authority], now: datetime) -> None:
-    """Create the identities that are missing in a folder, damaged, or lack a host."""
+    """Create the identities that are missing in a folder, damaged, lack a host, or have one that was removed."""
     for each in identities:
-        if not has_hosts(folder / f"{each.name}.pem", each.hosts):
+        if not has_hosts(folder / f"{each.name}.pem", each.hosts, is_exact=each.has_chosen_hosts):
             authority = authorities[each.authority]
             write_identity(folder, each.name, authority, each.user, groups=each.groups, hosts=each.hosts, now=now)
 
@@ -72,8 +72,8 @@ def find_fault(file: Path, now: datetime) -> str:
     return ""
 
 
-def has_hosts(identity: Path, hosts: Sequence[str]) -> bool:
-    """Return whether an identity can be read and is valid for these hosts."""
+def has_hosts(identity: Path, hosts: Sequence[str], *, is_exact: bool = False) -> bool:
+    """Return whether an identity can be read and is valid for these hosts; if exact, for no others."""
     try:
         certificate = x509.load_pem_x509_certificate(identity.read_bytes())
     except (FileNotFoundError, ValueError):
@@ -84,7 +84,8 @@ def has_hosts(identity: Path, hosts: Sequence[str]) -> bool:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return False
-    return {*alternative_names(hosts)} <= {*names}
+    wanted = {*alternative_names(hosts)}
+    return wanted == {*names} if is_exact else wanted <= {*names}
 
 
 def _write_once(path: Path, make: Callable[[], bytes]) -> None:

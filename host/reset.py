@@ -14,6 +14,7 @@ from steersman.client import connect
 from steersman.config import ConfigError
 
 from host import settings, startup
+from host.data_directory import location
 from host.membership.store_members import StoreMembers
 from host.plan import common_flags
 from host.plan.common_flags import DNS_ADDRESS
@@ -121,7 +122,7 @@ def delete_data() -> list[str]:
     """
     with suppress(CommandFailed):
         run(*common_flags.volumes_cleanup(MachineSettings("", "127.0.0.1").machine.volumes))
-    kept = _release_relocated()
+    kept = [*_release_relocated(), *location.delete()]
     with suppress(CommandFailed):
         run(sys.executable, "-m", "netproxy", "--cleanup")
     for words in _LINKS:
@@ -144,7 +145,7 @@ def _release_relocated() -> list[str]:
     for folder in (PKI, HOME, *sorted(HOME.glob("*"))):
         if folder.is_symlink() and folder.is_dir():
             places.append(str(folder.resolve()))
-        elif folder.resolve() in mount_table.below(folder):
+        elif folder.resolve() in mount_table.below(folder) and not (folder == HOME and location.is_mounted()):
             places.append(f"the file system that was mounted at {folder}")
     # The user will delete these places with rm, which would enter the mounts of pods.
     for folder in (*HOME.glob("nodeagent/*"), *HOME.glob("containerd-state/*")):
@@ -162,7 +163,7 @@ def _delete_containers(socket: Path) -> None:
 
 def has_remains() -> bool:
     """Return whether files of a machine are here."""
-    return any(path.exists() for path in (FILE, PKI, HOME, RESTORING))
+    return location.CURRENT.is_symlink() or any(path.exists() for path in (FILE, PKI, HOME, RESTORING))
 
 
 def read_settings() -> MachineSettings | None:

@@ -6,7 +6,7 @@
 /etc/steersman/containerd.d/    drop-ins for containerd
 /etc/steersman/manifests/       manifests of static pods
 /etc/steersman/pki/             certificates, keys and client configurations
-/var/lib/steersman/machine/     data of the store, the container runtime and the node agent
+/var/lib/steersman/machine/     data of the store, the container runtime and the node agent; with `--data-dir` a mount
 /run/steersman/                 sockets
 """
 

@@ -17,6 +17,7 @@ from component_base import registries
 from component_base.certificates import renewal
 from component_base.registries import Registries
 from host import certificates, settings
+from host.data_directory import location
 from host.deadline import Deadline, wait_for
 from host.errors import ClusterError
 from host.membership import shared_keys
@@ -41,7 +42,7 @@ class StartFailed(ClusterError):
 
 def service_manager(chosen: MachineSettings) -> ServiceManager:
     """Return what runs the services of this computer."""
-    outside = manager.of_computer(chosen.machine, SHUTDOWN)
+    outside = manager.of_computer(chosen.machine, SHUTDOWN, location.GUARD)
     mode = chosen.cluster.run_mode
     if mode == "services" or not chosen.is_control_plane:
         return outside
@@ -100,6 +101,7 @@ def start(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -
 
 def start_services(chosen: MachineSettings, progress: Progress) -> list[str]:
     """Do the part of `start` that needs no other machine."""
+    location.attach()
     if chosen.is_control_plane:
         refresh_certificates(chosen, datetime.now(UTC))
     machine = chosen.machine

@@ -16,11 +16,12 @@ from host import backup, startup
 from host.commands import addons as addon_commands
 from host.commands import certificates as certificate_commands
 from host.commands import preflight, status
+from host.data_directory import location
 from host.doctor import cluster_checks, installation
 from host.doctor.cluster_checks import Report
 from host.doctor.finding import Finding
 from host.recovery import observation
-from host.settings import FOLDER, HOME, PKI, MachineSettings
+from host.settings import FOLDER, PKI, MachineSettings
 from lab.drivers.driver import Driver
 from operations import checks
 from operations.cluster import Cluster
@@ -82,14 +83,14 @@ class InstalledCluster(Cluster):
     def check_machines(self) -> Iterator[Finding]:
         machine = self.machine
         yield from checks.check_requirements(
-            preflight.needs(machine.cluster, is_control_plane=machine.is_control_plane)
+            preflight.needs(machine.cluster, is_control_plane=machine.is_control_plane, data=location.current())
         )
         yield installation.check_membership(machine)
         command = "steer start" if machine.is_complete else "repeating steer init or steer join"
         yield installation.check_services({machine.name: startup.service_manager(machine)}, command)
         yield installation.check_certificates([PKI], datetime.now(UTC))
         if machine.is_control_plane:
-            yield installation.check_sync(HOME, is_patient=machine.cluster.patient)
+            yield installation.check_sync(location.current(), is_patient=machine.cluster.patient)
 
     @override
     async def check_through_api(self, nodes: Sequence[str], report: Report) -> None:

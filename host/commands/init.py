@@ -12,7 +12,7 @@ import click
 from steer.errors import CommandError
 
 from host.commands.errors import explained
-from host.commands.setting_options import given, ipv6_address_option, setting_options
+from host.commands.setting_options import data_dir_option, given, ipv6_address_option, setting_options
 from host.plan.cluster_settings import FLAGS, INIT, ClusterSettings
 
 if TYPE_CHECKING:
@@ -50,6 +50,7 @@ Examples:
     help="Address for the other machines.  [default: the default route's; on Vagrant, the private network's]",
 )
 @ipv6_address_option
+@data_dir_option()
 @setting_options(INIT)
 @click.option(
     "--addons",
@@ -70,6 +71,7 @@ def init(
     node_name: str | None,
     address: str | None,
     ipv6_address: str | None,
+    data_dir: Path | None,
     addons: tuple[str, ...],
     from_backup: Path | None,
     **values: object,
@@ -90,11 +92,15 @@ def init(
     from host.commands.admin import explain_sudo, save_context, steer_command
     from host.commands.start import start_member
     from host.commands.token import print_join_commands
+    from host.data_directory import location
     from host.progress import Progress
 
     with explained(), lock.exclusive("steer init"):
         logs.configure("steer", level="error")
         known, cluster = settings.read(), given(values)
+        data = location.choose_first(data_dir)
+        if known is not None:
+            location.attach(may_be_empty=not known.is_complete)
         if from_backup is not None:
             if known is not None or cluster:
                 raise CommandError(
@@ -110,7 +116,9 @@ def init(
             is_running=known is not None,
             cluster=chosen.cluster,
             addons=addons,
+            data=data,
         )
+        location.create(data)
         if known is None or not known.is_complete:
             preflight.adopt_proxies()
         progress = Progress()

@@ -6,13 +6,14 @@ import asyncio
 import sys
 from dataclasses import replace
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 from steer.errors import CommandError
 
 from host.commands.errors import explained
-from host.commands.setting_options import ipv6_address_option
+from host.commands.setting_options import data_dir_option, ipv6_address_option
 from host.plan.cluster_settings import ClusterSettings
 
 if TYPE_CHECKING:
@@ -34,9 +35,16 @@ Examples:
     "--address", metavar="IP", help="Address for the other machines.  [default: the address of the route to SERVER]"
 )
 @ipv6_address_option
+@data_dir_option()
 @click.pass_context
 def join(
-    ctx: click.Context, server: str, token: str, name: str | None, address: str | None, ipv6_address: str | None
+    ctx: click.Context,
+    server: str,
+    token: str,
+    name: str | None,
+    address: str | None,
+    ipv6_address: str | None,
+    data_dir: Path | None,
 ) -> None:
     """Add this machine to the cluster of SERVER, the address of a control plane (or several, separated by commas).
 
@@ -49,6 +57,7 @@ def join(
     from host import lock, settings
     from host.commands import preflight
     from host.commands.admin import explain_sudo, save_context
+    from host.data_directory import location
     from host.membership import join as joining
     from host.membership.join_token import JoinToken
     from host.progress import Progress
@@ -58,6 +67,9 @@ def join(
         # Command lines are visible to other users of a computer.
         parsed = JoinToken.parse(sys.stdin.readline() if token == "-" else token)
         known = settings.read()
+        data = location.choose_first(data_dir)
+        if known is not None:
+            location.attach(may_be_empty=not known.is_complete)
         if known is not None and known.is_complete:
             _join_again(ctx, known, server, parsed, name, address, ipv6_address)
             return
@@ -68,6 +80,7 @@ def join(
             is_control_plane=parsed.encryption is not None,
             is_running=known is not None,
             cluster=ClusterSettings(),
+            data=data,
         )
         progress, now = Progress(), datetime.now(UTC)
         with asyncio.Runner() as runner:
@@ -81,6 +94,7 @@ def join(
             if invitation.keys and known is None:
                 preflight.check_addons(chosen.address, invitation.addons)
             preflight.adopt_proxies()
+            location.create(data)
             joining.join(replace(chosen, address_ipv6=second), invitation, parsed, progress, runner, now)
         click.echo(f"\nThe node {chosen.name} is ready in the cluster {invitation.cluster.name!r}.")
         final = settings.read()

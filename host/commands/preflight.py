@@ -10,6 +10,7 @@ import sys
 from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from steer.errors import CommandError
 from steersman.rules.nodes.reserved_names import is_reserved
@@ -138,7 +139,13 @@ def check_addons(address: str, addons: Sequence[str]) -> None:
 
 
 def check(
-    address: str, *, is_control_plane: bool, is_running: bool, cluster: ClusterSettings, addons: Sequence[str] = ()
+    address: str,
+    *,
+    is_control_plane: bool,
+    is_running: bool,
+    cluster: ClusterSettings,
+    addons: Sequence[str] = (),
+    data: Path = HOME,
 ) -> None:
     """Check all requirements.
 
@@ -148,19 +155,20 @@ def check(
         is_running: whether services of Steersman run here already, and so use their ports.
         cluster: settings of the cluster, as far as they are known.
         addons: names of addons that the machine will run.
+        data: the place of its data.
 
     Raises:
         CommandError: files of another cluster are here.
         RegistriesError: the configuration of registries is invalid.
         RequirementsMissing: something is missing; it lists everything.
     """
-    if not is_running and (PKI.exists() or HOME.exists()):
-        raise CommandError(f"files of another cluster are in {PKI} or {HOME}; steer reset deletes them")
+    if not is_running and (PKI.exists() or any(data.glob("*"))):
+        raise CommandError(f"files of another cluster are in {PKI} or {data}; steer reset deletes them")
     if REGISTRIES.exists():
         registries.read(REGISTRIES)
     http_proxy.read()
     http_proxy.from_environment(os.environ)
-    wanted = needs(cluster, is_control_plane=is_control_plane)
+    wanted = needs(cluster, is_control_plane=is_control_plane, data=data)
     if is_running:
         # The machine has passed the trials, and `steer doctor` repeats them.
         machine_checks.require(replace(wanted, modules=(), tries_container=False))
@@ -182,10 +190,10 @@ def check_settings(cluster: ClusterSettings, *, is_control_plane: bool) -> None:
         raise RequirementsMissing(missing)
 
 
-def needs(cluster: ClusterSettings, *, is_control_plane: bool) -> Needs:
+def needs(cluster: ClusterSettings, *, is_control_plane: bool, data: Path = HOME) -> Needs:
     """Return the requirements of a machine of a cluster."""
     programs = requirements.programs_for(cluster, is_control_plane=is_control_plane)
     modules = trials.CONTROL_MODULES if is_control_plane else trials.NODE_MODULES
     return Needs(
-        programs, (*KERNEL_TRIALS, *requirements.trials_for(cluster)), HOME, modules=modules, tries_container=True
+        programs, (*KERNEL_TRIALS, *requirements.trials_for(cluster)), data, modules=modules, tries_container=True
     )

@@ -24,6 +24,7 @@ def reset(ctx: click.Context, yes: bool) -> None:
     from host import lock
     from host import reset as resetting
     from host.commands.admin import config_path
+    from host.data_directory import location
     from host.progress import Progress
 
     with explained(), lock.exclusive("steer reset"):
@@ -32,6 +33,7 @@ def reset(ctx: click.Context, yes: bool) -> None:
         if known is None and not resetting.has_remains():
             click.echo("This machine is not part of a cluster.")
             return
+        location.mount_if_present()
         what = f"the cluster {known.cluster.name!r}" if known is not None else "its cluster"
         if not yes:
             click.confirm(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
 from functools import partial
+from pathlib import Path
 from typing import TypeVar
 
 import click
@@ -15,6 +16,15 @@ F = TypeVar("F", bound=Callable[..., object])
 ipv6_address_option = click.option(
     "--ipv6-address", metavar="IP", help="Second address, with dual stack.  [default: the only one beside --address]"
 )
+
+
+def data_dir_option(
+    text: str = "Existing directory for this machine's store, images, volumes and logs.  [default: /var/lib/steersman]",
+) -> Callable[[F], F]:
+    """Return the option `--data-dir`."""
+    return click.option(
+        "--data-dir", type=click.Path(exists=True, file_okay=False, path_type=Path), metavar="DIR", help=text
+    )
 
 
 def setting_options(command: str, only: Container[str] = FLAGS) -> Callable[[F], F]:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 from steer.errors import CommandError
 
 from host.commands.errors import explained
+from host.commands.setting_options import data_dir_option
 
 if TYPE_CHECKING:
     from host.progress import Progress
@@ -32,7 +34,32 @@ def start_member(known: MachineSettings, progress: Progress) -> list[str]:
 
 
 def complete_settings() -> MachineSettings:
-    """Return the settings of this machine. Raises CommandError unless it is part of a cluster."""
+    """Mount the data of this machine, and return its settings. Raises CommandError and DataDirectoryError."""
+    from host.data_directory import location
+
+    known = _read_settings()
+    location.attach(may_be_empty=False)
+    return known
+
+
+def _move_data(directory: Path) -> None:
+    """Move the data of this machine, and start its services."""
+    from host import startup
+    from host.data_directory import location, move
+    from host.progress import Progress
+    from host.recovery import observation
+
+    known = _read_settings()
+    if not location.find_problem():
+        observation.check_local(complete_settings())
+    progress = Progress()
+    move.move(known, directory, progress)
+    with asyncio.Runner() as runner:
+        startup.start(known, progress, runner)
+    click.echo(f"The data of this machine is in {location.current()}.")
+
+
+def _read_settings() -> MachineSettings:
     from host import settings
 
     known = settings.read()
@@ -44,7 +71,8 @@ def complete_settings() -> MachineSettings:
 
 
 @click.command(epilog="\b\nExamples:\n  ./install.sh && steer restart      upgrade, in a newer checkout")
-def restart() -> None:
+@data_dir_option("Move the data of this machine into this directory first. Its pods stop meanwhile.")
+def restart(data_dir: Path | None) -> None:
     """Restart the services of this machine, to run the installed version and apply changed settings.
 
     Pods keep running. With three control planes no request fails if one machine is upgraded after the other,
@@ -60,6 +88,8 @@ def restart() -> None:
 
     with explained(), lock.exclusive("steer restart"):
         logs.configure("steer", level="error")
+        if data_dir is not None:
+            _move_data(data_dir)
         known = complete_settings()
         observation.check_local(known)
         observation.check_served(known)

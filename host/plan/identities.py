@@ -34,6 +34,7 @@ class IdentityFile:
         hosts: host names and addresses of the server.
         authority: name of the CA that signs it.
         has_config: whether a service reads it through a client configuration.
+        has_chosen_hosts: whether the user can add and remove hosts.
     """
 
     name: str
@@ -42,6 +43,7 @@ class IdentityFile:
     hosts: Sequence[str] = ()
     authority: str = CLUSTER_AUTHORITY
     has_config: bool = False
+    has_chosen_hosts: bool = False
 
 
 def store_client_name(generation: int) -> str:
@@ -61,7 +63,13 @@ def of_control_plane(
     return [
         IdentityFile("store", "store", hosts=["store", *local], authority=STORE_AUTHORITY),
         IdentityFile("apiserver-store-client", store_client, hosts=[store_client], authority=STORE_AUTHORITY),
-        IdentityFile("apiserver", "kube-apiserver", [MASTERS], [*apiserver_hosts, *map(server_name, generations)]),
+        IdentityFile(
+            "apiserver",
+            "kube-apiserver",
+            [MASTERS],
+            [*apiserver_hosts, *map(server_name, generations)],
+            has_chosen_hosts=True,
+        ),
         IdentityFile("scheduler", "system:kube-scheduler", hosts=["scheduler", *local], has_config=True),
         IdentityFile("controllers", "system:kube-controller-manager", hosts=["controllers", *local], has_config=True),
         IdentityFile(
@@ -76,6 +84,7 @@ def of_control_plane(
             "kube-api",
             "system:kube-api",
             hosts=[*apiserver_hosts[1:], "kubernetes.default.svc.cluster.local"],
+            has_chosen_hosts=True,
             has_config=True,
         ),
         IdentityFile("admin", ADMIN, [MASTERS]),

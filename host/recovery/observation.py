@@ -16,6 +16,7 @@ from steersman.server.tls import TLSFileError
 
 from component_base import generations
 from host import addresses, certificates, startup
+from host.data_directory import location
 from host.membership.store_members import read_statuses
 from host.membership.store_status import StoreStatus
 from host.plan.common_flags import APISERVER_PORT
@@ -98,6 +99,9 @@ def describe(chosen: MachineSettings) -> str:
     """Return the accident of this machine with its command; empty if there is none."""
     if not chosen.is_complete:
         return ""
+    if problem := location.find_problem():
+        return problem
+    location.mount_if_present()
     return accidents.describe(local(chosen)) or accidents.describe(observe(chosen))
 
 

@@ -47,13 +47,13 @@ class ServiceManager(Protocol):
         ...
 
 
-def of_computer(machine: Machine, shutdown_file: Path) -> ServiceManager:
-    """Return the service manager of this computer."""
+def of_computer(machine: Machine, shutdown_file: Path, guard: Sequence[str] = ()) -> ServiceManager:
+    """Return the service manager of this computer. One that starts services at boot runs `guard` before each."""
     # sd_booted() checks the same folder.
     if Path("/run/systemd/system").is_dir():
         from host.services.systemd import Systemd
 
-        return Systemd(shutdown_file)
+        return Systemd(shutdown_file, guard=guard)
     from host.services.supervisor import Supervisor
 
     return Supervisor(machine)

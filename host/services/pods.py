@@ -32,6 +32,7 @@ INSIDE = frozenset({"store", "apiserver", "scheduler", "controllers", "cloud-pro
 PREFIX = "steersman-"
 IMPORT_S, START_S = 60.0, 60.0
 END_S = 10.0
+POD_GRACE_S = 30.0
 SYSTEM_FOLDERS = tuple(Path(f"/{name}") for name in ("bin", "etc", "lib", "lib64", "sbin", "usr"))
 CRITICAL = "system-node-critical"
 CRITICAL_PRIORITY = 2_000_001_000
@@ -208,7 +209,16 @@ def end_containers(machine: Machine, services: Iterable[str]) -> None:
     containers = set(
         _ctr(machine, "containers", "list", "--quiet", *(f"{labels}=={each}" for each in services)).split()
     )
+    _end(machine, containers, END_S)
 
+
+def end_all_containers(machine: Machine) -> None:
+    """End the containers of all pods while the node agent is stopped. Raises CommandFailed."""
+    listed = _ctr(machine, "containers", "list", "--quiet", 'labels."io.cri-containerd.kind"==container')
+    _end(machine, set(listed.split()), POD_GRACE_S)
+
+
+def _end(machine: Machine, containers: set[str], grace_s: float) -> None:
     def running() -> list[str]:
         tasks = [line.split() for line in _ctr(machine, "tasks", "list").splitlines()[1:]]
         return [name for name, _, state in tasks if name in containers and state == "RUNNING"]
@@ -218,7 +228,7 @@ def end_containers(machine: Machine, services: Iterable[str]) -> None:
             # It may have ended meanwhile.
             with suppress(CommandFailed):
                 _ctr(machine, "tasks", "kill", "--signal", signal, container)
-        deadline = Deadline(END_S)
+        deadline = Deadline(grace_s)
         while not deadline.has_passed():
             if not running():
                 return

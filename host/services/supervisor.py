@@ -258,8 +258,15 @@ class Supervisor(ServiceManager):
         except xmlrpc.client.Fault as error:
             # It is shutting down already.
             raise CommandFailed(["supervisord"], f"cannot be stopped: {error.faultString}; try again") from error
-        if not _eventually(lambda: not Path(f"/proc/{pid}").exists(), STOP_S):
+        if not _eventually(lambda: _has_ended(pid), STOP_S):
             raise CommandFailed(["supervisord"], f"did not stop within {STOP_S:g} s")
+
+
+def _has_ended(pid: int) -> bool:
+    # A supervisor that this very process has started stays a zombie until it is reaped.
+    with suppress(ChildProcessError):
+        os.waitpid(pid, os.WNOHANG)
+    return not Path(f"/proc/{pid}").exists()
 
 
 def _eventually(holds: Callable[[], bool], timeout_s: float) -> bool:

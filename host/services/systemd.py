@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -83,15 +84,19 @@ class Systemd(ServiceManager):
 
     name = "systemd"
 
-    def __init__(self, shutdown_file: Path, units: Path = UNITS) -> None:
+    def __init__(self, shutdown_file: Path, units: Path = UNITS, *, guard: Sequence[str] = ()) -> None:
         """Create it.
 
         Args:
             shutdown_file: file that tells the node agent to end the pods, because the computer shuts down.
             units: folder of the units.
+            guard: a command that has to succeed before each start of a service.
         """
         self._shutdown_file = shutdown_file
         self._units = units
+        self._guard = guard
+        # A drop-in of all services: it restarts none, and stays if an earlier release rewrites the units.
+        self._guard_file = units / f"{PREFIX}.service.d" / "data.conf"
 
     @override
     def apply(self, programs: Sequence[Program], *, log_level: str) -> list[str]:
@@ -103,6 +108,7 @@ class Systemd(ServiceManager):
             run("systemctl", "disable", "--now", *gone)
         for name in gone:
             (self._units / name).unlink()
+        self._write_guard()
         for name in changed:
             atomic_file.write(self._units / name, wanted[name])
         atomic_file.write(self._units / TARGET, _TARGET)
@@ -123,6 +129,14 @@ class Systemd(ServiceManager):
             run("systemctl", "restart", *started)
         run("systemctl", "start", TARGET, PODS)
         return [name.removeprefix(PREFIX).removesuffix(".service") for name in (*gone, *started)]
+
+    def _write_guard(self) -> None:
+        text = f"[Service]\nExecStartPre=:{' '.join(map(quote, self._guard))}\n"
+        if self._guard and not (self._guard_file.exists() and self._guard_file.read_text() == text):
+            atomic_file.make_directory(self._guard_file.parent, 0o755)
+            atomic_file.write(self._guard_file, text)
+            # systemd does not look for new directories of drop-ins by itself.
+            run("systemctl", "daemon-reload")
 
     @override
     def restart(self, service: str) -> None:
@@ -157,6 +171,9 @@ class Systemd(ServiceManager):
             run("systemctl", "disable", "--quiet", "--now", *names)
         for name in names:
             (self._units / name).unlink()
+        self._guard_file.unlink(missing_ok=True)
+        with suppress(OSError):
+            self._guard_file.parent.rmdir()
         if names:
             run("systemctl", "daemon-reload")
             run("systemctl", "reset-failed")

@@ -5,7 +5,7 @@ machines:
   - {host: 10.0.0.1, control-plane: true}
   - {host: 10.0.0.2, control-plane: true}
   - {host: root@db.example.com, control-plane: true, name: db, address: 10.0.0.3}
-  - {host: 10.0.0.4}
+  - {host: 10.0.0.4, data-dir: /srv}
 init: {proxy-mode: nftables}       # flags of steer init
 steer: /opt/steersman/bin/steer    # on the machines; default: steer
 ssh-config: lab.ssh                # like ssh -F
@@ -31,7 +31,7 @@ _HOST = re.compile(r"[A-Za-z0-9_][-\w.@:\[\]%]{0,255}", re.ASCII)
 # Flags of `steer init` for a cluster, and not for one machine.
 INIT_FLAGS = (*(flag.name for name, flag in flags_of(INIT).items() if name != "name"), "addons")
 _TOP = ("name", "driver", "machines", "init", "steer", "ssh-config", "power")
-_MACHINE = ("host", "control-plane", "name", "address")
+_MACHINE = ("host", "control-plane", "name", "address", "data-dir")
 _POWER = ("start", "stop", "cut")
 
 
@@ -131,5 +131,5 @@ def _machine(value: Any, where: str) -> RemoteMachine:
     has_control_plane = given.get("control-plane", False)
     if not isinstance(has_control_plane, bool):
         raise DocumentError(f"{where}: control-plane must be true or false")
-    flags = tuple(f"--{key}={value}" for key in ("name", "address") if (value := text(given, key, where)))
+    flags = tuple(f"--{key}={value}" for key in ("name", "address", "data-dir") if (value := text(given, key, where)))
     return RemoteMachine(host, has_control_plane, flags, text(given, "name", where) or host.rpartition("@")[2])
