@@ -120,7 +120,7 @@ def _join_again(
     """Repair a machine that has lost its connection to the token's cluster."""
     from steersman.server.pki import write_private
 
-    from host.commands import recover
+    from host.commands import preflight, recover
     from host.membership import join as joining
     from host.recovery import observation
     from host.settings import PKI
@@ -133,6 +133,7 @@ def _join_again(
             "After an accident it joins the same cluster again, with its name and a token for its role"
         )
     servers = recover.parse_servers(server)
+    preflight.check_configuration()
     wanted = recover.with_addresses(known, servers, address, address_ipv6)
     named = replace(known, members={}, apiservers=tuple(servers)).servers
     invitation = asyncio.run(joining.inquire(named, token, known.name, datetime.now(UTC), is_known=True))

@@ -23,6 +23,7 @@ from host.doctor.machine_checks import Needs
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.requirements import KERNEL_TRIALS, RequirementsMissing
+from host.runtime import containerd, drop_ins
 from host.services import http_proxy
 from host.settings import HOME, PKI, REGISTRIES
 
@@ -164,9 +165,7 @@ def check(
     """
     if not is_running and (PKI.exists() or any(data.glob("*"))):
         raise CommandError(f"files of another cluster are in {PKI} or {data}; steer reset deletes them")
-    if REGISTRIES.exists():
-        registries.read(REGISTRIES)
-    http_proxy.read()
+    check_configuration()
     http_proxy.from_environment(os.environ)
     wanted = needs(cluster, is_control_plane=is_control_plane, data=data)
     if is_running:
@@ -175,6 +174,15 @@ def check(
         return
     ports = NODE_PORTS | (CONTROL_PORTS if is_control_plane else {})
     machine_checks.require(replace(wanted, address=address, ports=ports), catalog.missing(addons, address))
+
+
+def check_configuration() -> None:
+    """Check the files that the administrator writes. Raises RegistriesError, ProxyError or DropInError."""
+    if REGISTRIES.exists():
+        registries.read(REGISTRIES)
+    http_proxy.read()
+    if overrides := drop_ins.read():
+        containerd.planned_values(HOME, overrides)
 
 
 def adopt_proxies() -> None:

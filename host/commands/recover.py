@@ -63,6 +63,7 @@ def recover(
     from steersman.server import logs
 
     from host import lock
+    from host.commands import preflight
     from host.commands.start import complete_settings
 
     with explained(), lock.exclusive("steer recover"):
@@ -71,6 +72,7 @@ def recover(
             raise CommandError("--server, --new-cluster and --from-backup exclude each other", USAGE)
         known = complete_settings()
         servers = parse_servers(server) if server is not None else []
+        preflight.check_configuration()
         wanted = with_addresses(known, servers, address, ipv6_address)
         try:
             if new_cluster or from_backup is not None:

@@ -83,11 +83,12 @@ def test_only_calls_to_the_outside_use_the_proxy_and_only_root_can_read_its_pass
     assert not sh(machine, "find /etc/steersman /var/lib/steersman -type f -perm /044 -exec grep -l s3cret {} + || :")
 
 
-def test_a_broken_drop_in_stops_no_service(machine):
+@pytest.mark.parametrize("command", ["restart", "recover"])
+def test_a_broken_drop_in_stops_no_service(machine, command):
     processes = "pgrep -P $(cat /var/lib/steersman/machine/supervisord.pid)"
     before = sh(machine, processes)
     file = "/etc/steersman/containerd.d/wrong.toml"
-    said = sh(machine, f"trap 'rm {file}' EXIT; echo 'oom_score = \"low\"' >{file}; steer restart", code=1)
+    said = sh(machine, f"trap 'rm {file}' EXIT; echo 'oom_score = \"low\"' >{file}; steer {command}", code=1)
     assert f"{file}:1: oom_score" in said
     assert sh(machine, processes) == before
 
