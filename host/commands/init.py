@@ -80,7 +80,8 @@ def init(
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
     and restarts stopped services. steer reset undoes it. On a control plane, --patient, --node-grace-period,
-    --tls-san, --log-level, --log-export-url, --nfs and --history-size change the running cluster; the others stay.
+    --tls-san, --log-level, --log-export-url, --nfs, --pod-routing and --history-size change the running cluster;
+    the others stay.
     """
     from steersman.server import logs
 
