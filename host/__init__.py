@@ -10,11 +10,12 @@
     certificates.py        CAs, identities and client configurations
     settings.py, lock.py   its settings, and one command at a time that changes them
     data_directory/        its data on another disk
+    recovery/              the accidents of a machine, and their repair in place
     restart.py, reset.py
     backup_parts.py        the parts of every backup; backup.py has the places of a machine
     load_balancers.py      addresses for Services of the type LoadBalancer
     addons/                ingress, metrics and dashboard, also for `lab/`
-    commands/              `steer init`, `join`, `token`, `start`, `restart`, `reset`, `addons`
+    commands/              `steer init`, `join`, `token`, `start`, `restart`, `recover`, `reset`, `addons`
 
 `lab/` puts many such machines on one computer.
 """

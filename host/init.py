@@ -12,6 +12,7 @@ from steersman.client import connect
 from host import self_hosting, settings, startup
 from host.membership import shared_registries, shared_settings
 from host.progress import Progress
+from host.recovery import volumes
 from host.settings import REGISTRIES, MachineSettings
 
 
@@ -25,12 +26,15 @@ def init(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, no
         StartFailed: the machine did not become ready in time.
         CommandFailed: a program failed.
     """
+    has_kept_volumes = volumes.exist() and not chosen.is_complete
     settings.write(chosen)
     with progress.step("certificates"):
         startup.issue_certificates(chosen, now)
     changed = startup.start(chosen, progress, runner)
     runner.run(_publish(chosen))
     startup.wait_for_node(chosen, progress, runner)
+    if has_kept_volumes:
+        runner.run(volumes.adopt_here(chosen))
     self_hosting.pivot(chosen, progress, runner)
     settings.write(replace(chosen, is_complete=True))
     return changed

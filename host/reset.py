@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -15,13 +16,16 @@ from steersman.config import ConfigError
 
 from host import settings, startup
 from host.data_directory import location
+from host.errors import ClusterError
 from host.membership.store_members import StoreMembers
 from host.plan import common_flags
 from host.plan.common_flags import DNS_ADDRESS
+from host.recovery import observation, volumes
 from host.services import http_proxy, manager
 from host.settings import FILE, HOME, MANIFESTS, PKI, REGISTRIES, RESTORING, SHUTDOWN, SOCKETS, MachineSettings
 from host.subprocesses import CommandFailed, run
 
+ELECTION_S = 15.0
 # The bridge of the pods, and the address of the node's DNS server. netproxy removes the rest.
 _LINKS = (("link", "delete", "steer0"), ("address", "delete", f"{DNS_ADDRESS}/32", "dev", "lo"))
 
@@ -40,10 +44,21 @@ def other_control_planes(chosen: MachineSettings) -> tuple[str, ...]:
     with suppress(ConfigError):
         known += [each.rpartition(":")[0] for each in config.load(PKI / "nodeagent.config").server.split(",")]
     others = [address for address in dict.fromkeys(known) if address != chosen.address]
-    with suppress(CommandFailed):
-        members = StoreMembers([chosen.address, *others], PKI).all()
-        others = [member.address for member in members if member.name and member.address != chosen.address]
+    if working := _working_members([chosen.address, *others]):
+        with suppress(CommandFailed):
+            members = StoreMembers(working, PKI).all()
+            others = [member.address for member in members if member.name and member.address != chosen.address]
     return tuple(others)
+
+
+def _working_members(servers: Sequence[str]) -> list[str]:
+    """Return the members that have a leader. Requests to the others would be retried for a minute."""
+    ends_s = time.monotonic() + ELECTION_S
+    while True:
+        answers = observation.ask_stores(servers)
+        working = [address for address, each in answers.items() if each.has_leader]
+        if working or len(answers) < 2 or time.monotonic() > ends_s:
+            return working
 
 
 def leave_store(chosen: MachineSettings, others: Sequence[str]) -> list[str]:
@@ -56,7 +71,9 @@ def leave_store(chosen: MachineSettings, others: Sequence[str]) -> list[str]:
     if not others:
         return []
     # Its own member first: the others may be learners, which refuse requests.
-    members = StoreMembers([chosen.address, *others], PKI)
+    if not (working := _working_members([chosen.address, *others])):
+        return [f"the store has no quorum, and keeps the member {chosen.address}; see steer status on a control plane"]
+    members = StoreMembers(working, PKI)
     try:
         members.remove(chosen.address)
         members.promote()
@@ -114,21 +131,25 @@ async def delete_node(chosen: MachineSettings, others: Sequence[str]) -> list[st
     return []
 
 
-def delete_data() -> list[str]:
+def delete_data(*, keep_volumes: bool = False) -> list[str]:
     """Delete files, rules and devices; return the places behind links and mounts whose files stay. Idempotent.
 
     Raises:
         OSError: a mount or a file cannot be removed.
     """
     with suppress(CommandFailed):
-        run(*common_flags.volumes_cleanup(MachineSettings("", "127.0.0.1").machine.volumes))
-    kept = [*_release_relocated(), *location.delete()]
+        run(*common_flags.volumes_cleanup(volumes.FOLDER))
+    if keep_volumes:
+        kept = _delete_beside_volumes()
+    else:
+        kept = [*_release_relocated([PKI, HOME, *sorted(HOME.glob("*"))]), *location.delete()]
+        file_tree.remove(HOME)
     with suppress(CommandFailed):
         run(sys.executable, "-m", "netproxy", "--cleanup")
     for words in _LINKS:
         with suppress(CommandFailed):
             run("ip", *words)
-    for folder in (HOME, RESTORING, SHUTDOWN, SOCKETS, PKI):
+    for folder in (RESTORING, SHUTDOWN, SOCKETS, PKI):
         file_tree.remove(folder)
     for file in (FILE, REGISTRIES, http_proxy.FILE):
         file.unlink(missing_ok=True)
@@ -139,14 +160,39 @@ def delete_data() -> list[str]:
     return kept
 
 
-def _release_relocated() -> list[str]:
+def _delete_beside_volumes() -> list[str]:
+    others = [each for each in sorted(HOME.glob("*")) if each != volumes.FOLDER]
+    kept = _release_relocated([PKI, *others])
+    for path in others:
+        file_tree.remove(path)
+    # The mounts of pods are gone now, so the volumes' file systems can be written out.
+    run(*common_flags.volumes_cleanup(volumes.FOLDER))
+    return kept
+
+
+def check_volumes_can_stay() -> None:
+    """Raise ClusterError if the data beside the volumes cannot be deleted."""
+    location.attach()
+    if _is_relocated(HOME):
+        raise ClusterError(
+            f"{HOME} is a link or a mount, behind which steer reset deletes nothing; run it without --keep-volumes, "
+            f"and then put the directory volumes back at {volumes.FOLDER}"
+        )
+
+
+def _is_relocated(folder: Path) -> bool:
+    if folder.is_symlink():
+        return folder.is_dir()
+    return folder.resolve() in mount_table.below(folder) and not (folder == HOME and location.is_mounted())
+
+
+def _release_relocated(folders: Sequence[Path]) -> list[str]:
     """Return the data directories that a link or a mount has replaced. They may hold other files too."""
-    places = []
-    for folder in (PKI, HOME, *sorted(HOME.glob("*"))):
-        if folder.is_symlink() and folder.is_dir():
-            places.append(str(folder.resolve()))
-        elif folder.resolve() in mount_table.below(folder) and not (folder == HOME and location.is_mounted()):
-            places.append(f"the file system that was mounted at {folder}")
+    places = [
+        str(folder.resolve()) if folder.is_symlink() else f"the file system that was mounted at {folder}"
+        for folder in folders
+        if _is_relocated(folder)
+    ]
     # The user will delete these places with rm, which would enter the mounts of pods.
     for folder in (*HOME.glob("nodeagent/*"), *HOME.glob("containerd-state/*")):
         mount_table.unmount_below(folder)

@@ -163,7 +163,8 @@ def check(
         RegistriesError: the configuration of registries is invalid.
         RequirementsMissing: something is missing; it lists everything.
     """
-    if not is_running and (PKI.exists() or any(data.glob("*"))):
+    # `steer reset --keep-volumes` leaves them for the next cluster.
+    if not is_running and (PKI.exists() or any(each.name != "volumes" for each in data.glob("*"))):
         raise CommandError(f"files of another cluster are in {PKI} or {data}; steer reset deletes them")
     check_configuration()
     http_proxy.from_environment(os.environ)

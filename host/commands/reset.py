@@ -10,13 +10,15 @@ from steer.errors import CommandError
 from host.commands.errors import explained
 
 
-@click.command(epilog="\b\nExamples:\n  steer reset")
+@click.command(epilog="\b\nExamples:\n  steer reset\n  steer reset --keep-volumes")
+@click.option("--keep-volumes", is_flag=True, help="Keep the local volumes for the next steer init or steer join.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @click.pass_context
-def reset(ctx: click.Context, yes: bool) -> None:
+def reset(ctx: click.Context, yes: bool, keep_volumes: bool) -> None:
     """Remove this machine from its cluster, and delete all data that the cluster has on it.
 
     This undoes steer init and steer join. The data of a cluster is lost with its last control plane.
+    It lists the volumes first. To repair a machine, use steer recover.
     """
     from steersman import config
     from steersman.server import logs
@@ -35,10 +37,12 @@ def reset(ctx: click.Context, yes: bool) -> None:
             return
         location.mount_if_present()
         what = f"the cluster {known.cluster.name!r}" if known is not None else "its cluster"
+        if keep_volumes:
+            resetting.check_volumes_can_stay()
+        _list_volumes("kept" if keep_volumes else "DELETED (--keep-volumes keeps them)")
         if not yes:
-            click.confirm(
-                f"Remove this machine from {what}, and delete all data that the cluster has on it?", abort=True
-            )
+            data = "all other data" if keep_volumes else "all data"
+            click.confirm(f"Remove this machine from {what}, and delete {data} that the cluster has on it?", abort=True)
         progress = Progress()
         warnings: list[str] = []
         others: tuple[str, ...] = ()
@@ -53,7 +57,7 @@ def reset(ctx: click.Context, yes: bool) -> None:
                 warnings += runner.run(resetting.delete_node(known, others))
         with progress.step("deleting data"):
             try:
-                kept = resetting.delete_data()
+                kept = resetting.delete_data(keep_volumes=keep_volumes)
             except OSError as error:
                 raise CommandError(f"cannot delete the data of this machine: {error}") from error
         for warning in warnings:
@@ -65,3 +69,15 @@ def reset(ctx: click.Context, yes: bool) -> None:
                 f"this machine has left its cluster, but data of the cluster stays in {', '.join(kept)}: "
                 "steer reset deletes nothing behind a link or a mount in its directories; delete the data there"
             )
+
+
+def _list_volumes(fate: str) -> None:
+    from host.recovery import volumes
+    from host.subprocesses import CommandFailed
+
+    try:
+        lines = volumes.describe()
+    except CommandFailed as error:
+        lines = [f"all in {volumes.FOLDER}, which cannot be listed: {error.output.strip()}"]
+    if lines:
+        click.echo("\n  ".join([f"These volumes will be {fate}:", *lines]))

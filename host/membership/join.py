@@ -29,6 +29,7 @@ from host.membership.join_token import JoinToken, point
 from host.membership.store_members import StoreMembers
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
+from host.recovery import volumes
 from host.settings import PKI, REGISTRIES, MachineSettings
 
 T = TypeVar("T")
@@ -194,6 +195,7 @@ def join(
         ApiError: the cluster refused a request.
     """
     chosen = replace(chosen, cluster=invitation.cluster)
+    has_kept_volumes = volumes.exist()
     settings.write(chosen)
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(PKI / "ca.crt", invitation.authority)
@@ -208,6 +210,8 @@ def join(
     if chosen.is_control_plane:
         _obtain_vote(chosen, progress)
     startup.wait_for_node(chosen, progress, runner)
+    if has_kept_volumes:
+        runner.run(volumes.adopt_here(chosen))
     self_hosting.pivot(chosen, progress, runner)
     settings.write(replace(chosen, is_complete=True))
 

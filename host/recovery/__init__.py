@@ -7,6 +7,7 @@
     store_directory.py  the saved copy, and the replacement of the store's files
     downtime.py         stops the services before a repair, and starts them after it
     quorum.py           waits for the store, but not for a majority that is gone
+    volumes.py          volumes that the objects do not know
 
 docs/design/0039-recovery.md has the reasons.
 """

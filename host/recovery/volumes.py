@@ -8,9 +8,22 @@ from steersman import errors
 from steersman.client import connect
 from steersman.rules.volumes.local_volumes import ADOPT
 
-from host.settings import MachineSettings
+from host.plan.common_flags import python
+from host.settings import HOME, MachineSettings
+from host.subprocesses import run
 
+FOLDER = HOME / "volumes"
 _REQUEST = {"metadata": {"annotations": {ADOPT: "true"}}}
+
+
+def exist() -> bool:
+    """Return whether this machine has a pool of volumes."""
+    return (FOLDER / "pool.img").exists()
+
+
+def describe() -> list[str]:
+    """Return a line for each volume and snapshot on this machine. Raises CommandFailed."""
+    return run(*python("addons.local_volumes", f"--root-dir={FOLDER}", "--list")).splitlines() if exist() else []
 
 
 async def adopt_on_all_nodes(chosen: MachineSettings) -> None:

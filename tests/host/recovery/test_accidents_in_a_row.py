@@ -8,6 +8,7 @@ import pytest
 
 from tests.faults.cluster.database import DATABASE
 from tests.host.computers import PREFIX, SWITCH, computers
+from tests.support import replaced_python
 from tests.support.accidents import apply, failure, follow_page, reboot, reissue_identities, shell, status
 from tests.support.eventually import eventually_sync
 from tests.support.installations import ready_nodes, tokens
@@ -136,6 +137,13 @@ def two_years_pass(database, a, b, c, d):
     database.check(a, "expired")
 
 
+def python_is_replaced(database, a, b, c, d):
+    replaced_python.upgrade_distribution(d)
+    assert "install.sh" in d.run(replaced_python.STEER, "status").err
+    replaced_python.repair(d)
+    database.check(b, "python")
+
+
 def test_a_database_keeps_every_row_through_all_accidents(tmp_path):
     with computers(tmp_path, "row-a", "row-b", "row-c", "row-d") as machines:
         a, b, c, d = machines
@@ -151,6 +159,7 @@ def test_a_database_keeps_every_row_through_all_accidents(tmp_path):
             the_former_majority_returns,
             a_backup_is_restored,
             two_years_pass,
+            python_is_replaced,
         ):
             began_s = time.monotonic()
             accident(database, *machines)
