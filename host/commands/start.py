@@ -45,6 +45,7 @@ def complete_settings() -> MachineSettings:
 def _move_data(directory: Path) -> None:
     """Move the data of this machine, and start its services."""
     from host import startup
+    from host.commands import preflight
     from host.data_directory import location, move
     from host.progress import Progress
     from host.recovery import observation
@@ -53,6 +54,7 @@ def _move_data(directory: Path) -> None:
     if not location.find_problem():
         observation.check_local(complete_settings())
     progress = Progress()
+    preflight.check_configuration()
     move.move(known, directory, progress)
     with asyncio.Runner() as runner:
         startup.start(known, progress, runner)
