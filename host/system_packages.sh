@@ -42,7 +42,7 @@ has_cni_plugins() {
 is_provided() {
     case $1 in
     apt-utils) has_programs apt-ftparchive ;;
-    busybox-static) busybox=$(PATH=${STATIC_BUSYBOX%/*}:/bin:/sbin && command -v busybox) && ! ldd "$busybox" >/dev/null 2>&1 ;;
+    busybox-static) [ -x $STATIC_BUSYBOX ] || { busybox=$(PATH=/bin:/sbin && command -v busybox) && ! ldd "$busybox" >/dev/null 2>&1; } ;;
     ca-certificates) has_any_file /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem ;;
     catatonit) (PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/catatonit:/usr/libexec/podman && has_programs catatonit) ;;
     containernetworking-plugins) has_cni_plugins ;;
