@@ -80,8 +80,8 @@ def init(
 
     It prints the steer join commands that add more machines. It can be run again after a failure,
     and restarts stopped services. steer reset undoes it. On a control plane, --patient, --node-grace-period,
-    --tls-san, --log-level, --log-export-url, --nfs, --pod-routing and --history-size change the running cluster;
-    the others stay.
+    --tls-san, --log-level, --log-export-url, --nfs, --pod-routing, --load-balancers and --history-size change the
+    running cluster; the others stay.
     """
     from steersman.server import logs
 
@@ -189,6 +189,7 @@ def _settings(
                 f"this machine has an unfinished steer init at {known.address}, which it no longer has; "
                 "run steer reset first"
             )
+        _check_balancers(known.cluster, known.cluster.changed(cluster))
         if wanted != known:
             raise CommandError(
                 f"this machine is a control plane of the cluster {known.cluster.name!r}, and keeps its settings; "
@@ -202,3 +203,12 @@ def _settings(
     return MachineSettings(
         own, chosen, settings, members={own: chosen}, address_ipv6=machine_address_ipv6(chosen, address_ipv6, settings)
     )
+
+
+def _check_balancers(before: ClusterSettings, after: ClusterSettings) -> None:
+    """Refuse to add or remove a network of load balancers: the services and addons of a cluster depend on them."""
+    if before.load_balancers.count("/") != after.load_balancers.count("/"):
+        raise CommandError(
+            f"--load-balancers can replace the networks of this cluster ({before.load_balancers or 'none'}), "
+            "but not add or remove one"
+        )

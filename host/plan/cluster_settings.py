@@ -160,6 +160,7 @@ class ClusterSettings:
             _networks,
             default="none",
             only=INIT,
+            is_changeable=True,
         ),
     )
     tls_san: str = _setting(

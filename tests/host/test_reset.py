@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.host.computers import computers
-from tests.support.accidents import apply, reboot
+from tests.support.accidents import in_pod_with_claim, reboot
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root]
@@ -29,29 +29,12 @@ def test_mounted_files_stay_and_data_that_stays_is_named(tmp_path: Path, link: s
         assert "not part of a cluster" in machine.steer("reset")
 
 
-KEEPER = """
-{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
- spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Mi}}}}
----
-{apiVersion: v1, kind: Pod, metadata: {name: keeper},
- spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],
-        containers: [{name: main, image: "steersman.local/busybox:1", command: [sleep, "9999"],
-                      volumeMounts: [{name: data, mountPath: /data}]}]}}
-"""
-
-
 @pytest.mark.e2e
 @pytest.mark.timeout(900)
 def test_volumes_are_listed_and_kept_for_the_next_cluster(tmp_path):
     with computers(tmp_path, "keep") as (machine,):
-
-        def in_pod(script):
-            apply(machine, KEEPER)
-            machine.steer("wait", "pod/keeper", "--for", "condition=Ready", "--timeout", "170s")
-            return machine.steer("exec", "keeper", "--", "sh", "-c", script)
-
         machine.steer("init")
-        in_pod("echo precious >/data/word")
+        in_pod_with_claim(machine, machine, "data", "echo precious >/data/word")
         assert "20Mi, of the claim default/data" in machine.steer("reset", "--keep-volumes", "--yes")
         reboot(machine)
         declined = machine.run("sh", "-c", f"echo n | {machine.steer_path} reset")
@@ -59,4 +42,4 @@ def test_volumes_are_listed_and_kept_for_the_next_cluster(tmp_path):
         machine.steer("init")
         orphan = eventually_sync(lambda: machine.steer("get", "pv", "-o", "name").strip(), 200, 0.5)
         machine.steer("patch", orphan, "--type", "merge", "-p", '{"spec": {"claimRef": {"uid": null}}}')
-        assert in_pod("cat /data/word") == "precious\n"
+        assert in_pod_with_claim(machine, machine, "data", "cat /data/word") == "precious\n"

@@ -8,9 +8,20 @@ from datetime import UTC, datetime, timedelta
 
 from component_base.certificates import renewal
 from tests.host.computers import ROOT, Computer
+from tests.support.eventually import eventually_sync
 from tests.support.installations import tokens
 
 PAGE = ROOT / "docs" / "recovery.md"
+KEEPER = """
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: NAME},
+ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Mi}}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: NAME},
+ spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: NAME}}],
+        nodeSelector: {kubernetes.io/hostname: NODE}, terminationGracePeriodSeconds: 0,
+        containers: [{name: main, image: "steersman.local/busybox:1", command: [sleep, "9999"],
+                      volumeMounts: [{name: data, mountPath: /data}]}]}}
+"""
 
 
 def shell(computer: Computer, script: str) -> str:
@@ -21,6 +32,13 @@ def shell(computer: Computer, script: str) -> str:
 
 def apply(computer: Computer, manifest: str) -> None:
     shell(computer, f"printf %s {shlex.quote(manifest)} | {computer.steer_path} apply -f -")
+
+
+def in_pod_with_claim(control: Computer, node: Computer, name: str, script: str) -> str:
+    """Run commands in a pod with its claim at /data. Both are created unless they exist."""
+    apply(control, KEEPER.replace("NAME", name).replace("NODE", node.name))
+    command = (control.steer_path, "exec", name, "--", "sh", "-c", script)
+    return eventually_sync(lambda: (done := control.run(*command)).code == 0 and [done.out], 200, 1)[0]
 
 
 def failure(computer: Computer, *words: str) -> str:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import itertools
+import re
 import sys
 
 import pytest
 
 from tests.host.computers import PREFIX, computers
-from tests.support.accidents import failure, reboot, reissue_identities, shell, status
+from tests.support.accidents import apply, failure, in_pod_with_claim, reboot, reissue_identities, shell, status
 from tests.support.eventually import eventually_sync
 from tests.support.installations import ready_nodes, tokens
 
@@ -119,3 +120,40 @@ def test_a_learner_survives_moves_and_is_restored(tmp_path, flag):
         a.steer("recover", "--server", b.address)
         assert ready_nodes(a) == {a.name, b.name} and objects(a) == {"monday", "probe"}
         eventually_sync(lambda: b.run("curl", "--insecure", f"https://{b.address}:6445/").code == 0, 90)
+
+
+def test_a_backup_that_is_older_than_volumes_and_nodes_is_restored_here_and_elsewhere(tmp_path):
+    with computers(tmp_path, "old-a", "old-b", "old-c") as (a, b, c):
+        _, token = tokens(a.steer("init", "--load-balancers", f"{PREFIX}.128/27"))
+        in_pod_with_claim(a, a, "deleted", "echo precious >/data/word")
+        a.steer("backup", BACKUP)
+        a.steer("delete", "pod/deleted", "pvc/deleted")
+        eventually_sync(lambda: not a.steer("get", "pv", "-o", "name"), 60, 1)
+        # It takes the pod addresses that the next node gets after the restore.
+        apply(a, "{apiVersion: v1, kind: Node, metadata: {name: retired}}")
+        b.steer("join", a.address, token)
+        in_pod_with_claim(a, b, "later", "echo recent >/data/word")
+
+        a.steer("recover", "--from-backup", BACKUP, "--yes")
+        assert in_pod_with_claim(a, a, "deleted", "cat /data/word") == "precious\n"
+        eventually_sync(lambda: b.name in ready_nodes(a), 90, 1)
+        a.steer("annotate", "node", b.name, "steersman.io/adopt-volumes=true", "--overwrite")
+        [orphan] = eventually_sync(lambda: re.findall(r"orphan-\w+", a.steer("get", "pv")), 90, 1)
+        a.steer("patch", "pv", orphan, "--type", "merge", "-p", '{"spec": {"claimRef": {"uid": null}}}')
+        assert in_pod_with_claim(a, b, "later", "cat /data/word") == "recent\n"
+        address = a.steer("get", "pod", "later", "-o", "jsonpath={.status.podIP}").strip()
+        assert address.startswith(a.steer("get", "node", b.name, "-o", "jsonpath={.spec.podCIDR}").split("0/")[0])
+
+        apply(
+            a, "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: LoadBalancer, ports: [{port: 80}]}}"
+        )
+        eventually_sync(lambda: f"{PREFIX}.129" in a.steer("get", "service", "web"), 90, 1)
+        a.steer("backup", str(tmp_path / "last.backup"))
+        a.cut_power()
+        c.steer("init", "--from-backup", str(tmp_path / "last.backup"))
+        c.steer("recover", "--new-cluster", "--yes")
+        b.steer("recover", "--server", c.address)
+        assert in_pod_with_claim(c, b, "later", "cat /data/word") == "recent\n"
+        c.steer("init", "--load-balancers", f"{PREFIX}.192/27")
+        c.steer("restart")
+        eventually_sync(lambda: f"{PREFIX}.193" in c.steer("get", "service", "web"), 90, 1)
