@@ -22,11 +22,12 @@ quietly() {
 initrd='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"
 echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"
 printf "%s\\n" virtio_pci virtio_blk ext4 >"$1/usr/share/initramfs-tools/modules.d/lab"'
+# Recommended packages change how containers run, as AppArmor does. Those of the base system would bring a mail server.
+install='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -o DPkg::Chroot-Directory="$1" --yes --install-recommends install $(echo "$PACKAGES" | tr , " ")'
 # Debian's tools keep files in TMPDIR, which must be open to the user _apt.
-# Debian's installer adds recommended packages. Some change how containers run, such as AppArmor.
-quietly env TMPDIR=/tmp mmdebstrap --mode=unshare --variant=important --keyring="$keyring" --include="$packages" \
-    --aptopt='APT::Install-Recommends "true"' --setup-hook="$initrd" --dpkgopt=force-unsafe-io "$suite" "$root"
-rm "$root/etc/dpkg/dpkg.cfg.d/99mmdebstrap" "$root/etc/apt/apt.conf.d/99mmdebstrap"
+quietly env TMPDIR=/tmp PACKAGES="$packages" mmdebstrap --mode=unshare --variant=important --keyring="$keyring" \
+    --setup-hook="$initrd" --customize-hook="$install" --dpkgopt=force-unsafe-io "$suite" "$root"
+rm "$root/etc/dpkg/dpkg.cfg.d/99mmdebstrap"
 
 if [ -n "$script" ]; then
     # pip finds its index as on this computer. The settings stay out of the image: they may hold credentials.
