@@ -24,6 +24,7 @@ from steersman.controller.manager import Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+from steersman.rules.conditions import condition
 
 from component_base.certificates.certificate_requests import PREDECESSOR
 from controllers.certificates import plan
@@ -107,14 +108,16 @@ class CertificateController:
         request = self._requests.get(key)
         if request is None:
             return None
-        decided = {condition.type for condition in request.status.conditions}
+        decided = {each.type for each in request.status.conditions}
         if not decided:
             await self._consider(request)
         elif "Approved" in decided and not decided & {"Denied", "Failed"} and not request.status.certificate:
             await self._sign(request)
         result = await self._forget(request, decided)
-        # Another node may give up the address, as when two machines have exchanged theirs.
-        is_waiting = not decided and request.spec.signer_name == plan.KUBELET_SERVING
+        # Another node may give up the address, or the node may be found to be away.
+        is_waiting = not decided and (
+            request.spec.signer_name == plan.KUBELET_SERVING or PREDECESSOR in request.metadata.annotations
+        )
         is_recent = self._clock.now() - from_timestamp(request.metadata.creation_timestamp) < RECONSIDERED
         return Result(requeue_after_s=RECONSIDER_S) if is_waiting and is_recent else result
 
@@ -138,7 +141,7 @@ class CertificateController:
         part = plan.required_permission(spec.signer_name, asked, spec.username, frozenset(spec.groups))
         if not part or plan.find_refusal(spec.signer_name, asked, frozenset(spec.usages), spec.username):
             return
-        if part == plan.JOINING and await self._read_node(asked.user) is not None and not self._is_successor(request):
+        if part == plan.JOINING and not await self._is_vacant(asked.user, request):
             log.warning(
                 "certificate request needs manual approval: the node exists",
                 name=request.metadata.name,
@@ -167,7 +170,13 @@ class CertificateController:
             return
         log.info("approved certificate request", name=request.metadata.name, user=asked.user)
 
-    def _is_successor(self, request: CertificateSigningRequest) -> bool:
+    async def _is_vacant(self, user: str, request: CertificateSigningRequest) -> bool:
+        """Return whether a node is new, or is not ready and the requester has its earlier key."""
+        if (node := await self._read_node(user)) is None:
+            return True
+        # An old disk or clone must not take over from the machine that works.
+        if (ready := condition(node, "Ready")) is not None and ready.status == "True":
+            return False
         authority = x509.load_pem_x509_certificate(self._signer.path.read_bytes())
         return plan.is_successor(request.spec.request, request.metadata.annotations.get(PREDECESSOR, ""), authority)
 

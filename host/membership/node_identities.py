@@ -34,14 +34,15 @@ async def request(chosen: MachineSettings, token: JoinToken | None) -> None:
     agent = PKI / "nodeagent.pem"
     limit_s = PATIENT_SIGNING_S if chosen.cluster.patient else SIGNING_S
 
-    async def save(file: Path, signed: Awaitable[bytes]) -> None:
-        async with _signing(limit_s), asyncio.timeout(limit_s):
+    async def save(file: Path, signed: Awaitable[bytes], further_s: float = 0.0) -> None:
+        async with _signing(limit_s + further_s), asyncio.timeout(limit_s + further_s):
             write_private(file, await signed)
 
     if token is not None and _is_invalid(agent):
         async with discovery.connect(chosen.servers, (PKI / "ca.crt").read_bytes(), token) as api:
             if certificates.has_hosts(agent, ()):
-                await save(agent, request_successor(api, agent.read_bytes()))
+                # A cluster that was off too has to notice first that the node is not ready.
+                await save(agent, request_successor(api, agent.read_bytes()), chosen.cluster.timers.lease_grace_s)
             else:
                 await save(agent, request_identity(api, KUBELET_CLIENT, node))
     async with connect(chosen.client("nodeagent")) as api:

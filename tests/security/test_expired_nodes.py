@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 from datetime import UTC, datetime, timedelta
 
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
+from steersman.core.v1 import Node
 from steersman.server.pki import Authority, new_key, signing_request
 
+from component_base.certificates.certificate_requests import request_successor
 from controllers.certificates.plan import is_successor
 from host.membership.node_identities import subject
+from tests.support.apiserver.credentials import bootstrap_token
+from tests.support.eventually import eventually
 
 THEN = datetime.now(UTC) - timedelta(days=730)
 
@@ -38,3 +43,25 @@ def test_only_the_holder_of_a_nodes_earlier_key_is_its_successor():
         (request, ""),
     ):
         assert not is_successor(wrong, predecessor, authority.certificate)
+
+
+async def test_an_earlier_key_does_not_take_over_a_node_that_is_ready(served, trusting):
+    def report(node):
+        del node.status.conditions[:]
+        node.status.conditions.add(type="Ready", status="True")
+
+    await trusting.secrets.create(bootstrap_token())
+    machine = served.without_certificate("abcdef.0123456789abcdef")
+    for name in ("ready", "away"):
+        await trusting.nodes.create(Node(metadata={"name": name}))
+    await trusting.nodes.modify("ready", report, status=True)
+
+    def request(name):
+        expired = served.authority.issue(f"system:node:{name}", groups=["system:nodes"], now=THEN)
+        return request_successor(machine, b"".join(expired))
+
+    refused = asyncio.create_task(request("ready"))
+    [pending] = await eventually(trusting.certificatesigningrequests.list)
+    assert await request("away")
+    assert not (await trusting.certificatesigningrequests.get(pending.metadata.name)).status.conditions
+    refused.cancel()
