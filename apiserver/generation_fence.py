@@ -50,7 +50,9 @@ class GenerationFence:
         try:
             peers = set(config.load(self.peer_config).server.split(",")) - {self.own_server}
             answers = generations.probe(peers, self.authority, timeout_s) if peers else {}
-            generation, server = max(((generations.latest(answers[each]), each) for each in answers), default=(0, ""))
+            # A recovery that did not know of this generation may have much older data.
+            heirs = [each for each in answers if self.generation in (0, *answers[each])]
+            generation, server = max(((generations.latest(answers[each]), each) for each in heirs), default=(0, ""))
             if generation > self.generation:
                 generations.write_successor(self.peer_config.parent, generation, server)
         except (OSError, config.ConfigError) as error:

@@ -47,7 +47,7 @@ def other_control_planes(chosen: MachineSettings) -> tuple[str, ...]:
     if working := _working_members([chosen.address, *others]):
         with suppress(CommandFailed):
             members = StoreMembers(working, PKI).all()
-            others = [member.address for member in members if member.name and member.address != chosen.address]
+            others = [member.address for member in members if member.name not in ("", chosen.name)]
     return tuple(others)
 
 
@@ -75,7 +75,10 @@ def leave_store(chosen: MachineSettings, others: Sequence[str]) -> list[str]:
         return [f"the store has no quorum, and keeps the member {chosen.address}; see steer status on a control plane"]
     members = StoreMembers(working, PKI)
     try:
-        members.remove(chosen.address)
+        # By name, because another member may have the former address of this machine.
+        for each in members.all():
+            if each.name == chosen.name or (not each.name and each.address == chosen.address):
+                members.remove(each.address)
         members.promote()
         voters = sum(member.is_voter for member in members.all())
     except CommandFailed as error:

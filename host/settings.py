@@ -205,7 +205,7 @@ def parse(text: str, file: Path) -> MachineSettings:
         known = {each.name: content[each.name] for each in fields(MachineSettings) if each.name in content}
         cluster = ClusterSettings.from_stored(known.get("cluster", {}), INIT)
         known["apiservers"] = tuple(known.get("apiservers", ()))
-        known["generations"] = tuple(map(int, known.get("generations", ())))
+        known["generations"] = tuple(map(int, known["generations"] if "generations" in known else _required(file)))
         made = MachineSettings(**{**known, "cluster": cluster})
         IPv4Address(made.address)
         IPv6Address(made.address_ipv6 or "::")
@@ -214,6 +214,14 @@ def parse(text: str, file: Path) -> MachineSettings:
             f"{file} is damaged ({error}); steer reset removes this machine from its cluster"
         ) from error
     return made
+
+
+def _required(file: Path) -> tuple[int, ...]:
+    """Return the generation that the services require. After going back to fcdb04bd, the settings have lost it."""
+    try:
+        return generations.in_names([config.load(file.with_name(PKI.name) / "controllers.config").server_name])
+    except (config.ConfigError, OSError):
+        return ()
 
 
 def write(settings: MachineSettings, file: Path = FILE) -> None:

@@ -128,6 +128,8 @@ def wait_for_node(chosen: MachineSettings, progress: Progress, runner: asyncio.R
         runner.run(_wait_for_node(chosen, service_manager(chosen)))
         if chosen.is_control_plane:
             runner.run(_label_control_plane(chosen))
+            if chosen.cluster.etcd:
+                settings.MEMBER_MARKER.touch()
 
 
 def _write_files(chosen: MachineSettings) -> bool:

@@ -19,12 +19,14 @@ class CommandFailed(ClusterError):
     Attributes:
         command: what was run.
         output: what it said.
+        code: its exit status; None: it did not end by itself.
     """
 
-    def __init__(self, command: Sequence[str], output: str) -> None:
+    def __init__(self, command: Sequence[str], output: str, code: int | None = None) -> None:
         super().__init__(f"{' '.join(command)}: {output.strip() or 'failed without output'}")
         self.command = command
         self.output = output
+        self.code = code
 
 
 def run(*command: str | Path, timeout_s: float | None = None, stdin: str | None = None) -> str:
@@ -52,7 +54,7 @@ def run(*command: str | Path, timeout_s: float | None = None, stdin: str | None 
         finally:
             process.kill()
     if process.returncode != 0:
-        raise CommandFailed(words, said or output)
+        raise CommandFailed(words, said or output, process.returncode)
     return output
 
 

@@ -304,7 +304,7 @@ async def open_store(config: StoreConfig) -> Store:
         if marker is not None and not marker.exists():
             # A full disk must not keep the member from starting.
             with suppress(OSError):
-                atomic_file.write(marker, b"")
+                atomic_file.write(marker, f"{recovery.identity.cluster_id:x}")
     except (StoreConfigError, DataCorrupt, UnsupportedFormat, OSError) as error:
         directory.close()
         raise StartError(str(error)) from error

@@ -95,6 +95,7 @@ def init(
     from host.commands.token import print_join_commands
     from host.data_directory import location
     from host.progress import Progress
+    from host.recovery import new_store
 
     with explained(), lock.exclusive("steer init"):
         logs.configure("steer", level="error")
@@ -133,6 +134,7 @@ def init(
             if addons:
                 addon_commands.apply(chosen, progress, runner, enable=addons)
             if from_backup is not None:
+                new_store.detach_copy(replace(chosen, is_complete=True), progress, runner)
                 click.echo(RESTORED, err=True)
                 # Their packages may be missing on this machine.
                 addon_commands.warn(runner.run(addon_cluster.wait(chosen)))

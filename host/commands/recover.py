@@ -40,7 +40,7 @@ Examples:
 )
 @click.option(
     "--from-backup",
-    type=click.Path(path_type=Path, dir_okay=False, exists=True, resolve_path=True),
+    type=click.Path(path_type=Path, dir_okay=False, resolve_path=True),
     metavar="FILE",
     help="Make it the only member, with the objects that steer backup saved.",
 )
@@ -65,18 +65,22 @@ def recover(
     from host import lock
     from host.commands import preflight
     from host.commands.start import complete_settings
+    from host.recovery.accidents import FROM_BACKUP, NEW_CLUSTER
 
     with explained(), lock.exclusive("steer recover"):
         logs.configure("steer", level="error")
-        if sum((server is not None, new_cluster, from_backup is not None)) > 1:
-            raise CommandError("--server, --new-cluster and --from-backup exclude each other", USAGE)
+        if new_cluster and from_backup is not None:
+            raise CommandError("--new-cluster and --from-backup exclude each other", USAGE)
         known = complete_settings()
         servers = parse_servers(server) if server is not None else []
         preflight.check_configuration()
         wanted = with_addresses(known, servers, address, ipv6_address)
         try:
             if new_cluster or from_backup is not None:
-                _replace_store(ctx, known, wanted, from_backup, yes=yes)
+                command = f"{FROM_BACKUP} {shlex.quote(str(from_backup))}" if from_backup else NEW_CLUSTER
+                _replace_store(ctx, known, wanted, from_backup, servers, command + _server_flag(servers), yes=yes)
+            elif known.is_store_replaced:
+                _replace_store(ctx, known, wanted, None, servers, known.recovery, yes=yes)
             else:
                 repair(ctx, known, wanted, servers)
         except OSError as error:
@@ -134,7 +138,7 @@ def repair(
     progress = Progress()
     if known.recovery.startswith((FROM_BACKUP, NEW_CLUSTER)) and not known.is_store_replaced:
         progress.warn(f"cancelling {known.recovery}, which had not replaced the store")
-    command = RECOVER + (f" --server {','.join(servers)}" if servers else "")
+    command = RECOVER + _server_flag(servers)
     command += f" --address {wanted.address}" if wanted.address != known.address else ""
     try:
         with asyncio.Runner() as runner:
@@ -151,19 +155,30 @@ def repair(
         click.echo(f"On machines that no longer find a control plane, run: {RECOVER} --server {chosen.address}")
 
 
+def _server_flag(servers: Sequence[str]) -> str:
+    return f" --server {','.join(servers)}" if servers else ""
+
+
 def _replace_store(
-    ctx: click.Context, known: MachineSettings, wanted: MachineSettings, file: Path | None, *, yes: bool
+    ctx: click.Context,
+    known: MachineSettings,
+    wanted: MachineSettings,
+    file: Path | None,
+    servers: Sequence[str],
+    command: str,
+    *,
+    yes: bool,
 ) -> None:
     from host.progress import Progress
-    from host.recovery.accidents import FROM_BACKUP, NEW_CLUSTER
     from host.recovery.new_store import NewStore
 
     if not known.is_control_plane:
         raise CommandError("this machine is not a control plane; run the command on one")
-    command = f"{FROM_BACKUP} {shlex.quote(str(file))}" if file else NEW_CLUSTER
     try:
         with asyncio.Runner() as runner:
-            outcome = NewStore(known, wanted, file, command, Progress(), runner).run(partial(_ask, known, file, yes))
+            outcome = NewStore(known, wanted, file, servers, command, Progress(), runner).run(
+                partial(_ask, known, file, yes)
+            )
     finally:
         _update_context(ctx, known)
     _report(outcome)
@@ -183,8 +198,10 @@ def _ask(known: MachineSettings, file: Path | None, yes: bool, seen: Observation
 
 
 def _report(outcome: Outcome) -> None:
+    from host.membership.shared_keys import FILES
     from host.recovery.accidents import FROM_BACKUP, RECOVER
     from host.recovery.store_directory import BACKUP
+    from host.settings import PKI
 
     chosen = outcome.settings
     click.echo(f"\nThe cluster {chosen.cluster.name!r} runs with the control plane {chosen.name}.")
@@ -193,20 +210,23 @@ def _report(outcome: Outcome) -> None:
     elif (outcome.saved / "member").exists():
         click.echo(f"The files of its former store are in {outcome.saved}.")
     click.echo("Volumes that its objects do not know appear in steer get pv as orphan-ID.")
+    click.echo(f"On each other control plane, run: {RECOVER} --server {chosen.address}")
     for name in outcome.former:
-        click.echo(f"On {name}, run {RECOVER} --server {chosen.address}; if it is lost, run steer delete node {name}")
+        click.echo(f"If {name} is lost for good, run: steer delete node {name}")
     problems = [
         f"the apiserver {each} still serves the former store, because it runs an earlier release or does not reach "
         f"this machine; run {RECOVER} --server {chosen.address} there, or switch it off"
         for each in outcome.unfenced
     ]
-    if outcome.former and (outcome.saved / "encryption.yaml").exists():
-        problems.append(
-            "the backup has other keys for Secrets; copy /etc/steersman/pki/encryption.yaml "
-            "to the other control planes first"
-        )
+    problems += [
+        f"the backup has another {name}; copy {PKI / name} to any other control plane before it joins again"
+        for name in FILES
+        if not name.endswith(".crt") and (outcome.saved / name).exists()
+    ]
+    if chosen.cluster.etcd and not (outcome.saved / BACKUP).exists():
+        problems.append("the revision of etcd may have gone back; run steer restart on all other machines")
     if problems:
-        raise CommandError("\n".join(problems))
+        raise CommandError("\n  ".join(["the store is replaced, so do not repeat this command; but", *problems]))
 
 
 def _update_context(ctx: click.Context, before: MachineSettings) -> None:

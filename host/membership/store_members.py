@@ -11,7 +11,7 @@ import re
 import shlex
 import socket
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from ipaddress import IPv4Address
 from pathlib import Path
@@ -166,13 +166,13 @@ class StoreMembers:
                 raise CommandFailed(["steer", "store"], f"the member at {address} has not started; see steer status")
             time.sleep(RETRY_S)
 
-    def promote(self) -> None:
-        """Give learners their vote, as many as leave the number of voters odd.
+    def promote(self, among: Container[str] | None = None) -> None:
+        """Give learners their vote, as many as leave the number of voters odd; `among` limits their addresses.
 
         Raises:
             CommandFailed: a learner has not caught up after `PROMOTION_S` seconds without progress.
         """
-        self._promote(learners_to_promote)
+        self._promote(lambda members: learners_to_promote(members, among))
 
     def _promote(self, select: Callable[[Sequence[StoreMember]], list[StoreMember]]) -> None:
         deadline = Deadline(PROMOTION_S)
@@ -215,8 +215,10 @@ def _successor(members: Sequence[StoreMember], leaving: str) -> list[StoreMember
     return [member for member in members if member.is_started_learner][:1]
 
 
-def learners_to_promote(members: Sequence[StoreMember]) -> list[StoreMember]:
+def learners_to_promote(members: Sequence[StoreMember], among: Container[str] | None = None) -> list[StoreMember]:
     """Return the learners that get a vote, so that the number of voters is odd."""
-    learners = [member for member in members if member.is_started_learner]
+    learners = [
+        member for member in members if member.is_started_learner and (among is None or member.address in among)
+    ]
     is_even = (len(learners) + sum(member.is_voter for member in members)) % 2 == 0
     return learners[: max(0, len(learners) - is_even)]

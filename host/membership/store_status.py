@@ -64,6 +64,7 @@ class StoreStatus:
         is_learner: whether it has no vote.
         log_index: its position in the Raft log.
         members: the members that it knows; a learner lists none.
+        cluster: ID of its cluster, hexadecimal.
     """
 
     identifier: str
@@ -71,13 +72,16 @@ class StoreStatus:
     is_learner: bool = False
     log_index: int = 0
     members: tuple[StoreMember, ...] = ()
+    cluster: str = ""
 
     @classmethod
     def parse(cls, text: str) -> StoreStatus:
         """Return the status in the output of `steer store status`."""
         shown = json.loads(text)
         members = tuple(members_of(shown["members"]))
-        return cls(shown["id"], bool(shown["leader"]), shown["isLearner"], shown["raftIndex"], members)
+        return cls(
+            shown["id"], bool(shown["leader"]), shown["isLearner"], shown["raftIndex"], members, shown["cluster"]
+        )
 
     @property
     def voters(self) -> int:

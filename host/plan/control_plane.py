@@ -18,6 +18,9 @@ from host.plan.common_flags import (
 from host.plan.identities import store_client_name
 from host.services.program import CONTROL_OOM_SCORE_ADJ, Program
 
+# The store's --member-marker, for etcd.
+_NOT_EMPTY = '[ -d "$0" ] || [ ! -e "$1" ] || { echo "$0 is missing: see steer status"; exit 1; }; shift; exec "$@"'
+
 
 @dataclass(frozen=True)
 class ControlPlane:
@@ -184,7 +187,10 @@ def load_balancers(control: ControlPlane) -> list[Program]:
 
 def store(control: ControlPlane) -> Program:
     """Return the machine's member of the store."""
-    return Program("store", _store(control), oom_score_adj=CONTROL_OOM_SCORE_ADJ)
+    guard: Sequence[str] = ()
+    if control.settings.etcd and control.member_marker is not None:
+        guard = ("/bin/sh", "-c", _NOT_EMPTY, str(control.home / "store/member/wal"), str(control.member_marker))
+    return Program("store", _store(control), oom_score_adj=CONTROL_OOM_SCORE_ADJ, guard=guard)
 
 
 def _store(control: ControlPlane) -> list[str]:

@@ -25,6 +25,7 @@ class Accident(Enum):
     INTERRUPTED = auto()
     ADDRESS_CHANGED = auto()
     CERTIFICATE_INVALID = auto()
+    FORKED = auto()
     SUPERSEDED = auto()
     MEMBER_LOST = auto()
     STORE_LOST = auto()
@@ -41,6 +42,7 @@ class Observation:
         address: the address in its settings.
         is_control_plane: whether it has a control plane.
         generation: generation of its store; on a node, the newest one that it has seen.
+        lineage: the generations that its store descends from, and its own.
         has_address: whether a device has the address.
         interrupted: the repair that did not finish; empty: none.
         invalid_certificate: the fault of a certificate; empty: all are valid.
@@ -58,6 +60,7 @@ class Observation:
     address: str
     is_control_plane: bool
     generation: int = 0
+    lineage: tuple[int, ...] = ()
     has_address: bool = True
     interrupted: str = ""
     invalid_certificate: str = ""
@@ -71,9 +74,22 @@ class Observation:
     is_served: bool = False
 
     @property
+    def forks(self) -> list[str]:
+        """The control planes whose recovery and this one's did not know of each other."""
+        if not self.is_control_plane or not self.generation:
+            return []
+        return [
+            address
+            for address, theirs in self.apiservers.items()
+            if theirs and self.generation not in theirs and max(theirs) not in self.lineage
+        ]
+
+    @property
     def newest(self) -> tuple[int, str]:
         """The newest generation that is known, with the address of one of its apiservers if it has answered."""
-        answers = [(max(each, default=0), address) for address, each in self.apiservers.items()]
+        answers = [
+            (max(each, default=0), address) for address, each in self.apiservers.items() if address not in self.forks
+        ]
         return max((*answers, self.successor, (self.generation, "")), key=lambda each: each[0])
 
     @property
@@ -111,6 +127,7 @@ def recognize(seen: Observation) -> Accident | None:
         (Accident.CERTIFICATE_INVALID, seen.needs_token),
         (Accident.ADDRESS_CHANGED, not seen.has_address),
         (Accident.CERTIFICATE_INVALID, bool(seen.invalid_certificate)),
+        (Accident.FORKED, bool(seen.forks)),
         (Accident.SUPERSEDED, seen.is_superseded),
         (Accident.MEMBER_LOST, seen.is_removed or (seen.is_store_broken and seen.working_peer is not None)),
         (Accident.STORE_LOST, seen.is_store_broken),
@@ -132,6 +149,10 @@ def explain(accident: Accident, seen: Observation) -> str:
         Accident.CERTIFICATE_INVALID: (
             f"{seen.invalid_certificate}. If the clock is wrong, set it: timedatectl set-ntp true. "
             f"Otherwise {_WITH_TOKEN if seen.needs_token else f'run {RECOVER}'}"
+        ),
+        Accident.FORKED: (
+            f"this control plane and {', '.join(seen.forks)} were recovered separately, and are two clusters. On the "
+            f"one whose objects are to stay, run {NEW_CLUSTER} --server ADDRESS_OF_THE_OTHER"
         ),
         Accident.SUPERSEDED: (
             f"the cluster was recovered on {seen.newest[1]} without this control plane, whose store is outdated. "
@@ -173,14 +194,22 @@ def find_objection(seen: Observation) -> str:
     """Return the reason why a cluster of one would discard newer data than this machine's; empty if none is known."""
     if seen.is_superseded and max(seen.apiservers.get(seen.newest[1], ()), default=0) > seen.generation:
         return explain(Accident.SUPERSEDED, seen)
+    if seen.forks:
+        return ""
     own = seen.own_store
+    if own is not None and own.has_leader and own.voters > 1:
+        return f"the majority of the store is not lost: this machine is part of it. {RECOVER} repairs the others"
     for address, other in seen.other_stores.items():
         answering = {each.identifier for each in seen.stores.values() if not each.is_learner}
         if other.has_leader or (other.voters and len(answering) > other.voters / 2):
             return f"the majority of the store is not lost: {address} is part of it. {RECOVER} repairs this machine"
-        if own is None or other.log_index > own.log_index:
+        there = f"{NEW_CLUSTER} there, and then {RECOVER} here"
+        if own is not None and other.log_index > own.log_index:
+            return f"the control plane {address} has survived too, and has newer data. Run {there}"
+        # The interrupted command has compared them, and then stopped this member.
+        if own is None and not seen.interrupted.startswith(NEW_CLUSTER):
             return (
-                f"the control plane {address} has survived too, and {'has' if own else 'may have'} newer data. "
-                f"Run {NEW_CLUSTER} there, and then {RECOVER} here"
+                f"the control plane {address} has survived too, and may have newer data. To compare them, start this "
+                f"store with {RECOVER}, and repeat the command. If it does not start, run {there}"
             )
     return ""

@@ -45,8 +45,8 @@ def start(chosen: MachineSettings, progress: Progress) -> None:
     startup.start_services(chosen, progress)
 
 
-def end(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, began: datetime) -> MachineSettings:
-    """Wait until the machine works; return its settings without the note of `begin`. Raises StartFailed."""
+def wait_until_ready(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, began: datetime) -> None:
+    """Wait until the machine works. Raises StartFailed."""
     services = startup.service_manager(chosen)
     if chosen.is_control_plane:
         with progress.step("waiting for the apiserver"):
@@ -60,7 +60,6 @@ def end(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, beg
         ) from error
     startup.wait_for_node(chosen, progress, runner)
     runner.run(volumes.adopt_on_all_nodes(chosen) if chosen.is_store_replaced else volumes.adopt_here(chosen))
-    return mark_finished(chosen)
 
 
 def mark_finished(chosen: MachineSettings) -> MachineSettings:

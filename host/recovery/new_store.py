@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import subprocess
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -18,8 +18,10 @@ from pathlib import Path
 from cryptography import x509
 from steersman._base import atomic_file, file_tree
 from steersman.client import connect
+from steersman.discovery.v1 import EndpointSlice
 
 from component_base import generations
+from component_base.apiserver_addresses import NAME, NAMESPACE
 from host import archive, backup, backup_parts, certificates, settings, startup
 from host.backup_parts import Member
 from host.deadline import Deadline
@@ -68,6 +70,7 @@ class NewStore:
         known: the settings of this machine.
         wanted: its settings with the addresses that it has now.
         file: the backup; None: the machine's own data.
+        servers: addresses of further control planes, which the new store supersedes too.
         command: the command that repeats it.
         progress: shows each step.
         runner: runs the calls of the API.
@@ -76,6 +79,7 @@ class NewStore:
     known: MachineSettings
     wanted: MachineSettings
     file: Path | None
+    servers: Sequence[str]
     command: str
     progress: Progress
     runner: asyncio.Runner
@@ -84,20 +88,23 @@ class NewStore:
         """Replace the store, unless `confirm` raises an error. Raises ClusterError."""
         began = datetime.now(UTC)
         store_directory.install_staged(self.known)
-        is_committed = self.known.is_store_replaced and self.known.recovery == self.command
-        servers = observation.local(self.known).servers
-        chosen = self.known if is_committed and self.wanted == self.known else self._commit(confirm)
+        servers = (*self.servers, *observation.local(self.known).servers)
+        if self.known.is_store_replaced and self.known.recovery == self.command and self.wanted == self.known:
+            chosen = self.known
+        else:
+            chosen = self._commit(confirm)
         store_directory.install_staged(chosen)
         downtime.start(chosen, self.progress)
-        chosen = downtime.end(chosen, self.progress, self.runner, began)
+        downtime.wait_until_ready(chosen, self.progress, self.runner, began)
         former = self.runner.run(_other_control_planes(chosen))
         unfenced = _wait_for_fences(chosen, {*servers, *former.values()})
-        return Outcome(chosen, store_directory.saved(chosen, chosen.generation), former, unfenced)
+        saved = store_directory.saved(chosen, chosen.generation)
+        return Outcome(downtime.mark_finished(chosen), saved, former, unfenced)
 
     def _commit(self, confirm: Callable[[Observation], None]) -> MachineSettings:
         certificates.renew_invalid(PKI, datetime.now(UTC))
         with self.progress.step("asking the control planes"):
-            seen = observation.observe(self.known)
+            seen = observation.observe(self.known, self.servers)
             if self.file is None and (objection := accidents.find_objection(seen)):
                 raise RecoveryError(objection)
         chosen = self._next_settings(seen)
@@ -226,3 +233,23 @@ def _wait_for_fences(chosen: MachineSettings, servers: Iterable[str]) -> list[st
         if not servers or deadline.has_passed():
             return servers
         time.sleep(downtime.RETRY_S)
+
+
+def detach_copy(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> None:
+    """Let a cluster of `steer init --from-backup` forget the original's apiservers, to which it would fail over."""
+    began = datetime.now(UTC)
+
+    def keep_own(found: EndpointSlice) -> None:
+        own = [each for each in found.endpoints if chosen.address in each.addresses]
+        del found.endpoints[:]
+        found.endpoints.extend(own)
+
+    async def remove_endpoints() -> None:
+        async with connect(chosen.client("admin")) as api:
+            await api.endpointslices.modify(NAME, keep_own, namespace=NAMESPACE)
+
+    runner.run(remove_endpoints())
+    if set(observation.local(chosen).servers) != {chosen.address}:
+        downtime.begin(chosen, "", progress)
+        downtime.start(chosen, progress)
+        downtime.wait_until_ready(chosen, progress, runner, began)

@@ -22,7 +22,7 @@ from host.membership.store_status import StoreStatus
 from host.plan.common_flags import APISERVER_PORT
 from host.recovery import accidents, store_directory
 from host.recovery.accidents import Observation, RecoveryError
-from host.settings import PKI, MachineSettings
+from host.settings import MEMBER_MARKER, PKI, MachineSettings
 
 HANDSHAKE_S = 2.5
 REQUEST_S = 8.0
@@ -44,6 +44,7 @@ def local(chosen: MachineSettings) -> Observation:
         address=chosen.address,
         is_control_plane=chosen.is_control_plane,
         generation=generations.latest((*chosen.generations, *required)),
+        lineage=chosen.generations,
         has_address=addresses.is_own(chosen.address),
         interrupted=chosen.recovery,
         invalid_certificate=next(iter(faults.values()), ""),
@@ -80,6 +81,9 @@ def observe(chosen: MachineSettings, further: Sequence[str] = ()) -> Observation
 def ask_stores(servers: Sequence[str]) -> dict[str, StoreStatus]:
     """Return the members of the store that answer, by address."""
     answers = read_statuses(servers, PKI)
+    # A copy of the cluster, from a backup, has the same keys.
+    if own := MEMBER_MARKER.read_text() if MEMBER_MARKER.exists() else "":
+        answers = {address: each for address, each in answers.items() if each.cluster == own}
     if any(each.has_leader and not each.is_learner for each in answers.values()):
         return answers
     # A learner of etcd never forgets its leader.

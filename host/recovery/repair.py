@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -16,12 +16,13 @@ from host import certificates, settings, startup
 from host.errors import ClusterError
 from host.membership import join, node_identities
 from host.membership.join_token import JoinToken
-from host.membership.store_members import StoreMembers
+from host.membership.store_members import StoreMembers, learners_to_promote
 from host.membership.store_status import addresses_by_name
 from host.progress import Progress
 from host.recovery import accidents, downtime, observation, quorum, store_directory
 from host.recovery.accidents import NEW_CLUSTER, RECOVER, Accident, Observation, RecoveryError
 from host.settings import PKI, MachineSettings
+from host.subprocesses import CommandFailed
 
 # The other control planes were started before, or will be repaired after this one.
 QUORUM_PATIENCE_S = 3.0
@@ -70,12 +71,15 @@ class Repair:
         downtime.begin(self.known, self.command, self.progress)
         chosen = self._with_servers(seen)
         chosen = self._control_plane(chosen, seen) if chosen.is_control_plane else self._node(chosen)
-        return downtime.end(chosen, self.progress, self.runner, began)
+        downtime.wait_until_ready(chosen, self.progress, self.runner, began)
+        return downtime.mark_finished(chosen)
 
     def _is_healthy(self, seen: Observation) -> bool:
         is_known = set(self.servers) <= set(observation.local(self.known).servers)
         is_stopped = not all(each.pid for each in startup.service_manager(self.known).states())
         is_in_store = not seen.is_control_plane or (seen.own_store is not None and seen.own_store.has_leader)
+        if voter := next((each for each in seen.stores.values() if each.members), None):
+            is_in_store &= not learners_to_promote(voter.members, seen.stores)
         is_unchanged = self.wanted == self.known and is_known
         return is_unchanged and is_in_store and seen.is_running and not is_stopped and not accidents.recognize(seen)
 
@@ -83,6 +87,8 @@ class Repair:
         """Refuse before anything is stopped."""
         if seen.needs_token and self.token is None:
             raise RecoveryError(accidents.explain(Accident.CERTIFICATE_INVALID, seen))
+        if seen.forks:
+            raise RecoveryError(accidents.explain(Accident.FORKED, seen))
         if self.servers and not {*self.servers} & {*seen.apiservers, *seen.stores}:
             named = ", ".join(self.servers)
             raise RecoveryError(f"no control plane of this cluster answers at {named}; run {RECOVER} there first")
@@ -91,6 +97,16 @@ class Repair:
                 raise RecoveryError(
                     f"the store of {server} is older than a recovery that this machine has seen. Name another control "
                     f"plane, or make that one the cluster: run {NEW_CLUSTER} there"
+                )
+            if (
+                seen.is_control_plane
+                and not seen.is_superseded
+                and server in seen.apiservers
+                and not seen.stores.keys() & {*self.servers}
+            ):
+                raise RecoveryError(
+                    f"the store of {server} does not answer, or is a copy from a backup; see steer status there. "
+                    f"To make a copy the cluster, run {NEW_CLUSTER} there"
                 )
         if (seen.is_superseded or not seen.is_control_plane) and not _current_apiservers(seen):
             raise RecoveryError(accidents.explain(Accident.NO_APISERVER, seen))
@@ -143,10 +159,16 @@ class Repair:
             return False
         directory = store_directory.saved(self.known, int(time.time()))
         copy = None
-        if had_data := store_directory.has_data(self.known):
-            with self.progress.step("reading the store"), suppress(ClusterError):
-                copy = store_directory.save_copy(self.known, directory)
-        if copy is not None and not is_outdated:
+        had_data = store_directory.has_data(self.known)
+        # Only etcd can tell whether its log is intact.
+        is_lost = not had_data or (self.known.cluster.etcd and seen.is_store_broken and seen.has_address)
+        if had_data:
+            with self.progress.step("reading the store"):
+                try:
+                    copy = store_directory.save_copy(self.known, directory)
+                except ClusterError as error:
+                    is_lost |= isinstance(error, CommandFailed) and error.code == os.EX_DATAERR
+        if not (is_lost or is_outdated):
             file_tree.remove(directory)
             return False
         store_directory.set_aside(self.known, directory)
@@ -168,8 +190,7 @@ class Repair:
             answers = quorum.wait(chosen, QUORUM_PATIENCE_S)
         members.wait_for(chosen.address)
         # A learner that is off, or waits for its own repair, cannot catch up.
-        if all(each.address in answers for each in members.all() if each.is_started_learner):
-            members.promote()
+        members.promote(among=answers)
 
 
 def _current_apiservers(seen: Observation) -> list[str]:

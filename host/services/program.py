@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,6 +25,7 @@ class Program:
         niceness: yields the processor to services with a lower value.
         oom_score_adj: the lower, the later the kernel's OOM killer takes it; 0: as any other program.
         environment_file: lines `NAME='VALUE'`, read at each start. Unlike a unit, it can hold credentials.
+        guard: for a program that is not Steersman's, a command that checks something and then runs its arguments.
     """
 
     name: str
@@ -33,6 +34,7 @@ class Program:
     niceness: int = 0
     oom_score_adj: int = 0
     environment_file: Path | None = None
+    guard: Sequence[str] = ()
 
     @property
     def is_own(self) -> bool:
@@ -43,7 +45,7 @@ class Program:
         """Return the command line with the log level for Steersman's own services, and the path for others."""
         if self.is_own:
             return [*self.command, f"--log-level={log_level}"]
-        return [shutil.which(self.command[0]) or self.command[0], *self.command[1:]]
+        return [*self.guard, shutil.which(self.command[0]) or self.command[0], *self.command[1:]]
 
     def nice_words(self, log_level: str) -> list[str]:
         """Return the command line with its niceness and variables, for service managers without such settings."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -16,6 +17,8 @@ from host.services.manager import ServiceManager
 from host.services.program import Program, ProgramState, in_stop_order
 from host.subprocesses import run
 
+LOOP_RESTARTS = 3
+LOOP_S = 10.0
 UNITS = Path("/etc/systemd/system")
 PREFIX, TARGET = "steersman-", "steersman.target"
 # Not a service that runs, so without the prefix.
@@ -147,7 +150,7 @@ class Systemd(ServiceManager):
         names = sorted(path.name for path in self._units.glob(f"{PREFIX}*.service"))
         if not names:
             return []
-        properties = "Id,ActiveState,SubState,MainPID,ExecMainStartTimestamp"
+        properties = "Id,ActiveState,SubState,MainPID,NRestarts,ExecMainStartTimestamp"
         # --timestamp=unix needs systemd 251.
         shown = run("env", "TZ=UTC", "systemctl", "show", f"--property={properties}", *names)
         return [
@@ -208,10 +211,13 @@ def quote(word: str) -> str:
 def _state(shown: dict[str, str]) -> ProgramState:
     pid = int(shown.get("MainPID") or 0)
     started = re.search(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", shown.get("ExecMainStartTimestamp", ""))
+    since = datetime.fromisoformat(f"{started[0]}Z").timestamp() if started else 0.0
+    # A service in a crash loop has a process most of the time.
+    is_looping = int(shown.get("NRestarts") or 0) >= LOOP_RESTARTS and time.time() - since < LOOP_S
     return ProgramState(
         name=shown["Id"].removeprefix(PREFIX).removesuffix(".service"),
         state=shown["SubState"],
         pid=pid,
-        since=datetime.fromisoformat(f"{started[0]}Z").timestamp() if started else 0.0,
-        is_failing=not pid and shown["ActiveState"] in ("activating", "failed"),
+        since=since,
+        is_failing=is_looping or (not pid and shown["ActiveState"] in ("activating", "failed")),
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -70,7 +71,11 @@ def _refused(error: grpc.RpcError, url: str) -> CommandError:
 
 @store.command()
 @click.argument("file", type=_FILE)
-@click.option("--data-dir", type=_FILE, help="Read the data directory of a stopped member, to the end of its log.")
+@click.option(
+    "--data-dir",
+    type=_FILE,
+    help="Read the data of a stopped member, to the end of its log; exit status 65: it is corrupt.",
+)
 @click.pass_context
 def snapshot(context: click.Context, file: Path, data_dir: Path | None) -> None:
     """Save a backup of a member to FILE."""
@@ -80,7 +85,9 @@ def snapshot(context: click.Context, file: Path, data_dir: Path | None) -> None:
 
         try:
             click.echo(f"{file}: revision {offline_backup.save(data_dir, file)}")
-        except (DataDirInUse, DataCorrupt, OSError) as error:
+        except DataCorrupt as error:
+            raise CommandError(str(error), os.EX_DATAERR) from error
+        except (DataDirInUse, OSError) as error:
             raise CommandError(str(error)) from error
         return
     with _channel(context) as member:
@@ -165,6 +172,7 @@ def status(context: click.Context) -> None:
         members = [] if found.isLearner else maintenance_client.known_members(channel)
     shown = {
         "id": f"{found.header.member_id:x}",
+        "cluster": f"{found.header.cluster_id:x}",
         "leader": f"{found.leader:x}" if found.leader else "",
         "isLearner": found.isLearner,
         "revision": found.header.revision,

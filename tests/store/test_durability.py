@@ -13,7 +13,7 @@ import pytest
 
 from tests.store.client import Client, Refused
 from tests.store.process import StoreProcess, free_port
-from tests.support.eventually import eventually
+from tests.support.eventually import eventually, eventually_sync
 
 
 @pytest.fixture
@@ -125,7 +125,11 @@ def test_invalid_flags_are_named(tmp_path: Path, flags: list[str], message: str)
 
 def test_a_member_that_has_lost_its_data_does_not_start_empty(tmp_path):
     marker = f"--member-marker={tmp_path / 'marker'}"
-    StoreProcess(tmp_path / "mounted", marker).start().kill()
+    first = StoreProcess(tmp_path / "mounted", marker).start()
+    try:
+        eventually_sync((tmp_path / "marker").exists, 60)
+    finally:
+        first.kill()
     command = [sys.executable, "-m", "store", marker, f"--data-dir={tmp_path / 'unmounted'}"]
     command.append(f"--listen-client-urls=http://127.0.0.1:{free_port()}")
     done = subprocess.run(command, capture_output=True, text=True, timeout=60)

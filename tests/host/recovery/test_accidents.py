@@ -29,6 +29,9 @@ HEALTHY = Observation("a", "10.0.0.1", True, is_running=True, is_served=True, st
         ({"is_running": False, "is_served": False, "stores": {}}, None),
         ({"stores": stores("ab"), "is_served": False}, Accident.NO_QUORUM),
         ({"apiservers": {"10.0.0.2": (5,)}}, Accident.SUPERSEDED),
+        ({"generation": 3, "lineage": (3,), "apiservers": {"10.0.0.2": (3, 5)}}, Accident.SUPERSEDED),
+        ({"generation": 3, "lineage": (3,), "apiservers": {"10.0.0.2": (5,)}}, Accident.FORKED),
+        ({"generation": 5, "lineage": (3, 5), "apiservers": {"10.0.0.2": (3,)}}, None),
         ({"successor": (5, "10.0.0.2")}, Accident.SUPERSEDED),
         ({"successor": (5, "10.0.0.2"), "generation": 5, "apiservers": {"10.0.0.3": ()}}, None),
         ({"stores": stores("bcd", has_leader=True, members=FIVE[1:])}, Accident.MEMBER_LOST),
@@ -48,6 +51,7 @@ def test_the_accident_is_recognized(changes, accident):
     ("changes", "objection"),
     [
         ({}, "is not lost"),
+        ({"stores": stores("a", has_leader=True)}, "is not lost"),
         ({"stores": stores("abc")}, "is not lost"),
         ({"stores": stores("ab", b=8)}, "10.0.0.2 has survived too, and has newer data"),
         ({"stores": stores("b")}, "may have newer data"),
@@ -61,3 +65,7 @@ def test_a_cluster_of_one_is_refused_while_newer_data_answers(changes, objection
 @pytest.mark.parametrize("answering", [stores("a"), stores("ab"), stores("ab", a=8)])
 def test_the_survivor_with_the_newest_data_may_become_a_cluster_of_one(answering):
     assert not find_objection(replace(HEALTHY, stores=answering))
+
+
+def test_a_repeated_command_does_not_yield_to_the_survivor_that_it_has_compared():
+    assert not find_objection(replace(HEALTHY, stores=stores("b"), interrupted="steer recover --new-cluster"))

@@ -16,6 +16,7 @@ from tests.support.installations import ready_nodes, tokens
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
 STORE = "/var/lib/steersman/machine/store"
+LOGS = "/var/lib/steersman/machine/logs/store.log /var/lib/steersman/machine/nodeagent/logs/*/store/*.log"
 BACKUP = "/var/lib/steersman/monday.backup"
 DAMAGE = f"for file in {STORE}/member/wal/*.wal; do dd if=/dev/urandom of=$file bs=4k count=2 conv=notrunc; done"
 # Runs steer, and kills it before its nth rename of a file that a recovery depends on.
@@ -120,6 +121,9 @@ def test_a_learner_survives_moves_and_is_restored(tmp_path, flag):
         a.steer("recover", "--server", b.address)
         assert ready_nodes(a) == {a.name, b.name} and objects(a) == {"monday", "probe"}
         eventually_sync(lambda: b.run("curl", "--insecure", f"https://{b.address}:6445/").code == 0, 90)
+        shell(b, f"mv {STORE} {STORE}.lost; kill -9 $(ss -Hltnp sport :2379 | grep -o 'pid=[0-9]*' | cut -c5-)")
+        eventually_sync(lambda: "see steer status" in shell(b, f"cat {LOGS} || true"), 90, 1)
+        assert "--from-backup" in status(b)
 
 
 def test_a_backup_that_is_older_than_volumes_and_nodes_is_restored_here_and_elsewhere(tmp_path):
@@ -151,6 +155,7 @@ def test_a_backup_that_is_older_than_volumes_and_nodes_is_restored_here_and_else
         a.steer("backup", str(tmp_path / "last.backup"))
         a.cut_power()
         c.steer("init", "--from-backup", str(tmp_path / "last.backup"))
+        assert a.address not in shell(c, "cat /etc/steersman/pki/*.config /etc/steersman/user.config")
         c.steer("recover", "--new-cluster", "--yes")
         b.steer("recover", "--server", c.address)
         assert in_pod_with_claim(c, b, "later", "cat /data/word") == "recent\n"
