@@ -22,7 +22,9 @@ def test_a_patient_lab_has_long_leases_and_a_start_ends_when_the_node_agent_keep
             assert "--node-heartbeat-interval=5" in command_of(made.process_of(machine, service))
 
         made.steer("node", "stop", node.name, *name)
-        (node.pki / "nodeagent.pem").write_text("nothing")
+        # A start replaces an identity whose certificate is damaged, so only the key is.
+        identity = node.pki / "nodeagent.pem"
+        identity.write_text(identity.read_text().replace("PRIVATE KEY", "NOTHING"))
         failed = made.run("node", "start", node.name, *name)
         assert failed.code == 1
         assert "a service of n1 failed again and again" in failed.err
