@@ -29,7 +29,7 @@ from operations.cluster import Cluster
 
 @dataclass(frozen=True)
 class InstalledCluster(Cluster):
-    """A cluster of `steer init`. Services, certificates and checks of machines are those of this machine."""
+    """A cluster of `steer init`. Services, certificates and checks of machines cover only this machine."""
 
     machine: MachineSettings
 

@@ -139,6 +139,6 @@ def _run(directory: Path, script: str, *arguments: str, stdin: str = "") -> str:
         return run(*_ISOLATED, "sh", "-ec", f'cd "$1"; shift\n{script}', "trial", directory, *arguments, stdin=stdin)
     except CommandFailed as error:
         lines = [line for line in error.output.splitlines() if "DEPRECATION" not in line]
-        # The positions are those of the merged configuration, which no user has written.
+        # The positions refer to the merged configuration, which no user has written.
         said = re.sub(r'time="[^"]*" level=\w+ |\(\d+, \d+\): |/run/trial\.toml: ', "", " ".join(lines))
         raise TrialFailed(said.replace('\\"', "'")[:600]) from error

@@ -101,7 +101,7 @@ class PeerState:
 
     @property
     def is_settled(self) -> bool:
-        """Whether no change waits for further rounds."""
+        """True if no change waits for further rounds."""
         return not self.contrary_rounds and not self.smaller_mtus
 
     @property

@@ -15,7 +15,7 @@ from operations.resolution import resolve
 def addons() -> None:
     """List, enable and disable addons: ingress, metrics, the dashboard, kube-api and backup.
 
-    They are those of a lab, or of the cluster of several machines of which this computer is a control plane.
+    They belong to a lab, or to the cluster of several machines of which this computer is a control plane.
     """
 
 
