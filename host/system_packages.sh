@@ -75,6 +75,7 @@ is_provided() {
     uidmap) has_programs newuidmap ;;
     user-mode-linux) has_programs linux.uml ;;
     util-linux) has_programs nsenter setpriv unshare ;;
+    wireguard-tools) has_programs wg ;;
     xfsprogs) has_programs mkfs.xfs ;;
     *) has_programs "$1" ;;
     esac
