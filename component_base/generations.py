@@ -40,8 +40,12 @@ def latest(generations: Iterable[int]) -> int:
     return max(generations, default=0)
 
 
-def probe(servers: Iterable[str], authority: Path, timeout_s: float) -> dict[str, tuple[int, ...]]:
+def probe(
+    servers: Iterable[str], authority: Path, timeout_s: float, handshake_s: float = 0.0
+) -> dict[str, tuple[int, ...]]:
     """Return the generations of the apiservers that complete a TLS handshake, by "host:port". It needs no quorum.
+
+    `handshake_s` gives more time to a machine that has accepted the connection, and may just be slow.
 
     Raises:
         OSError: the certificate of the CA cannot be read.
@@ -51,18 +55,17 @@ def probe(servers: Iterable[str], authority: Path, timeout_s: float) -> dict[str
     context.set_alpn_protocols(["h2"])
     asked = list(dict.fromkeys(servers))
     with ThreadPoolExecutor(len(asked) or 1) as threads:
-        answers = threads.map(lambda server: _presented_names(server, context, timeout_s), asked)
+        answers = threads.map(lambda server: _presented_names(server, context, timeout_s, handshake_s), asked)
     return {server: in_names(names) for server, names in zip(asked, answers, strict=True) if names}
 
 
-def _presented_names(server: str, context: ssl.SSLContext, timeout_s: float) -> list[str]:
+def _presented_names(server: str, context: ssl.SSLContext, timeout_s: float, handshake_s: float) -> list[str]:
     host, _, port = server.rpartition(":")
     try:
-        with (
-            socket.create_connection((host.strip("[]"), int(port)), timeout_s) as plain,
-            context.wrap_socket(plain, server_hostname=SERVER_NAME) as secured,
-        ):
-            return [str(each[1]) for each in (secured.getpeercert() or {}).get("subjectAltName", ())]
+        with socket.create_connection((host.strip("[]"), int(port)), timeout_s) as plain:
+            plain.settimeout(max(timeout_s, handshake_s))
+            with context.wrap_socket(plain, server_hostname=SERVER_NAME) as secured:
+                return [str(each[1]) for each in (secured.getpeercert() or {}).get("subjectAltName", ())]
     except (OSError, ValueError):
         return []
 

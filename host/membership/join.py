@@ -199,7 +199,7 @@ def join(
     settings.write(chosen)
     PKI.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(PKI / "ca.crt", invitation.authority)
-    presented = generations.probe(chosen.servers.split(","), PKI / "ca.crt", discovery.CONNECT_S)
+    presented = generations.probe(chosen.servers.split(","), PKI / "ca.crt", discovery.CONNECT_S, discovery.HANDSHAKE_S)
     chosen = replace(chosen, generations=max(presented.values(), key=generations.latest, default=()))
     if invitation.keys:
         _install_keys(chosen, invitation, now)

@@ -17,14 +17,13 @@ from steersman.server.tls import TLSFileError
 from component_base import generations
 from host import addresses, certificates, startup
 from host.data_directory import location
-from host.membership.store_members import read_statuses
+from host.membership.store_members import CONNECT_S, read_statuses
 from host.membership.store_status import StoreStatus
 from host.plan.common_flags import APISERVER_PORT
 from host.recovery import accidents, store_directory
 from host.recovery.accidents import Observation, RecoveryError
 from host.settings import MEMBER_MARKER, PKI, MachineSettings
 
-HANDSHAKE_S = 2.5
 REQUEST_S = 8.0
 # For the clusters of `--patient`.
 PATIENT_FACTOR = 3
@@ -94,7 +93,7 @@ def ask_apiservers(chosen: MachineSettings, servers: Iterable[str]) -> dict[str,
     """Return the generations of the apiservers that answer, by address."""
     with suppress(OSError):
         with_ports = [f"{each}:{APISERVER_PORT}" for each in servers]
-        answers = generations.probe(with_ports, PKI / "ca.crt", HANDSHAKE_S * patience(chosen))
+        answers = generations.probe(with_ports, PKI / "ca.crt", CONNECT_S, REQUEST_S * patience(chosen))
         return {_host(server): each for server, each in answers.items()}
     return {}
 
@@ -146,7 +145,6 @@ async def _answers(chosen: MachineSettings, servers: str) -> bool:
             asyncio.timeout(REQUEST_S * patience(chosen)),
             connect(replace(_agent_context(chosen), server=servers)) as api,
         ):
-            api.wait_for_server = False
             await api.nodes.get(chosen.name)
     except errors.NotFound:
         return True

@@ -22,6 +22,8 @@ from store.maintenance.restore import BUMP, restore
 from store.raft.log.fsync import DataCorrupt
 
 _FILE = click.Path(path_type=Path)
+# A busy emulated machine needs many seconds for the TLS handshake, and silence counts as an accident.
+STATUS_TIMEOUT_S = 20.0
 LOCAL = "http://127.0.0.1:2379"
 # Configuration of a machine with a control plane.
 MACHINE = Path("/etc/steersman")
@@ -168,7 +170,7 @@ def alarms(context: click.Context) -> None:
 def status(context: click.Context) -> None:
     """Print the leader, revision and members that one member knows, as JSON. Needs no quorum."""
     with _answering(context) as channel:
-        found = maintenance_client.status(channel)
+        found = maintenance_client.status(channel, STATUS_TIMEOUT_S)
         members = [] if found.isLearner else maintenance_client.known_members(channel)
     shown = {
         "id": f"{found.header.member_id:x}",

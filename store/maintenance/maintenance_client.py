@@ -139,14 +139,14 @@ def known_members(member: grpc.Channel) -> list[Member]:
     return list(_cluster(member, "MemberList", MemberListRequest(), MemberListResponse).members)
 
 
-def status(member: grpc.Channel) -> StatusResponse:
+def status(member: grpc.Channel, timeout_s: float = STATUS_TIMEOUT_S) -> StatusResponse:
     """Return the status of one member. Needs no quorum. Raises grpc.RpcError."""
     call = member.unary_unary(
         "/etcdserverpb.Maintenance/Status",
         request_serializer=_serialize,
         response_deserializer=StatusResponse.FromString,
     )
-    return call(StatusRequest(), timeout=STATUS_TIMEOUT_S)
+    return call(StatusRequest(), timeout=timeout_s)
 
 
 def alarms(member: grpc.Channel) -> list[str]:

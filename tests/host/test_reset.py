@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.host.computers import computers
-from tests.support.accidents import in_pod_with_claim, reboot
+from tests.support.accidents import in_pod_with_claim, reboot, status
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root]
@@ -31,10 +31,14 @@ def test_mounted_files_stay_and_data_that_stays_is_named(tmp_path: Path, link: s
 
 @pytest.mark.e2e
 @pytest.mark.timeout(900)
-def test_volumes_are_listed_and_kept_for_the_next_cluster(tmp_path):
+def test_a_recovery_keeps_containers_and_a_reset_keeps_volumes_on_request(tmp_path):
     with computers(tmp_path, "keep") as (machine,):
         machine.steer("init")
         in_pod_with_claim(machine, machine, "data", "echo precious >/data/word")
+        in_pod_with_claim(machine, machine, "data", "touch /tmp/same-container")
+        machine.steer("recover", "--new-cluster", "--yes")
+        assert in_pod_with_claim(machine, machine, "data", "ls /tmp") == "same-container\n"
+        assert not status(machine)
         assert "20Mi, of the claim default/data" in machine.steer("reset", "--keep-volumes", "--yes")
         reboot(machine)
         declined = machine.run("sh", "-c", f"echo n | {machine.steer_path} reset")
