@@ -66,9 +66,8 @@ class MirrorWriter:
         pod.CopyFrom(self._pod)
         pod.status.CopyFrom(status)
         self._pod = pod
-        if self._api is not None and self._task is None and not self._is_current():
+        if self._api is not None and (self._task is None or self._task.done()) and not self._is_current():
             self._task = asyncio.create_task(self._drain(self._api), name=f"mirror of {pod.metadata.name}")
-            self._task.add_done_callback(lambda _: setattr(self, "_task", None))
 
     async def flush(self) -> None:
         """Return at once: no pod waits for its mirror."""
@@ -111,7 +110,7 @@ class MirrorWriter:
         assert self._pod is not None
         pods, mirror = api.pods, self._mirror
         if mirror is None:
-            self._mirror = await pods.create(mirror_of(self._pod, self._node()))
+            self._accept(await pods.create(mirror_of(self._pod, self._node())), mirror)
         elif MIRROR not in mirror.metadata.annotations:
             raise Conflict(f"pod {mirror.metadata.name} of the apiserver has the name of a static pod")
         elif not self._is_ours(mirror):
@@ -122,13 +121,19 @@ class MirrorWriter:
             wanted = Pod()
             wanted.CopyFrom(mirror)
             wanted.status.CopyFrom(pod_status.rebase(self._pod.status, mirror.status))
-            self._mirror = await pods.update_status(wanted)
+            self._accept(await pods.update_status(wanted), mirror)
+
+    def _accept(self, response: Pod, before: Pod | None) -> None:
+        """Keep a response, unless the informer has reported during the call: its version may be newer."""
+        if self._mirror is before:
+            self._mirror = response
 
     async def _read(self, api: Api) -> None:
         assert self._pod is not None
         metadata = self._pod.metadata
+        before = self._mirror
         try:
-            self._mirror = await api.pods.get(metadata.name, namespace=metadata.namespace)
+            self._accept(await api.pods.get(metadata.name, namespace=metadata.namespace), before)
         except NotFound:
             self._mirror = None
         except ApiError as error:
