@@ -80,7 +80,9 @@ def test_nodes_come_and_go_and_the_file_follows(lab: World) -> None:
     file = lab.folder / "shop.yaml"
     assert "n3 is ready" in lab.steer("lab", "add-node", "shop.yaml")
     assert "nodes: 3     # grows" in file.read_text()
-    assert ready_nodes(lab) == ["n1", "n2", "n3"]
+    assert "n3" in ready_nodes(lab)
+    # On a busy machine, the partition of an earlier test outlasts the grace period of n2.
+    eventually_sync(lambda: ready_nodes(lab) == ["n1", "n2", "n3"], 60)
     refused = lab.run("lab", "remove-node", "shop.yaml", "n1")
     assert refused.code == 1 and "only the last node can be removed, which is n3" in refused.err
     lab.steer("lab", "remove-node", "shop.yaml", "n3")

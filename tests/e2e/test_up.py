@@ -136,7 +136,8 @@ def test_a_service_that_fails_is_named(cluster: World) -> None:
     kept = identity.read_bytes()
     try:
         cluster.steer("node", "stop", machine.name, *name)
-        identity.write_text("nothing")
+        # Without its key. A start would replace a damaged certificate.
+        identity.write_bytes(kept[: kept.rindex(b"-----BEGIN")])
         cluster.steer("node", "start", machine.name, *name)
         # It may not have failed yet when the node is ready.
         eventually_sync(lambda: "warning: a service fails: n3/netproxy: " in cluster.up().err, 30)
