@@ -17,6 +17,7 @@ TITLES = {
     "released": "Behaviour of earlier releases",
     "design": "Consequences of the design",
     "version": "Kubernetes 1.37 against 1.34",
+    "missing": "Missing",
 }
 REQUIRED = {"area", "steersman", "reason", "why"}
 OPTIONAL = {"more", "findings", "requests", "rest", "kubectl"}
