@@ -11,6 +11,7 @@ layout is Kubernetes', because programs watch `..data` for changes.
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import datetime
@@ -46,6 +47,13 @@ def _holds(data: Path, wanted: Mapping[str, FileContent]) -> bool:
     return found == wanted.keys()
 
 
+def _set_permissions(directory: Path, mode: int, group: int | None) -> None:
+    if group is not None:
+        os.chown(directory, -1, group)
+        mode |= stat.S_ISGID
+    directory.chmod(mode)
+
+
 def write(volume: Path, files: Mapping[str, FileContent], now: datetime, *, group: int | None = None) -> bool:
     """Write exactly these files to the directory; return whether anything changed.
 
@@ -72,7 +80,6 @@ def write(volume: Path, files: Mapping[str, FileContent], now: datetime, *, grou
         version += "0"
     fresh = volume / version
     fresh.mkdir(mode=0o755)
-    fresh.chmod(0o755)
     for name, payload in sorted(wanted.items()):
         path = fresh / name
         path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
@@ -82,6 +89,9 @@ def write(volume: Path, files: Mapping[str, FileContent], now: datetime, *, grou
             if group is not None:
                 os.fchown(file.fileno(), -1, group)
             os.fchmod(file.fileno(), payload.mode)
+    for directory, _, _ in os.walk(fresh):
+        _set_permissions(Path(directory), 0o755, group)
+    _set_permissions(volume, stat.S_IMODE(volume.stat().st_mode), group)
     (volume / _FRESH).unlink(missing_ok=True)
     (volume / _FRESH).symlink_to(version)
     (volume / _FRESH).rename(link)

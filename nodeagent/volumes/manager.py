@@ -30,6 +30,7 @@ from nodeagent.volumes import atomic_writer, host_paths, image_volumes, subpaths
 log = get_logger(__name__)
 
 _SETGID = 0o2000
+_TMPFS_MODE = 0o1777
 _PROPAGATIONS = {
     "": cri.PROPAGATION_PRIVATE,
     "None": cri.PROPAGATION_PRIVATE,
@@ -115,7 +116,7 @@ class VolumeManager:
                 if kind in ("secret", "projected") and not mounts.is_mount(path):
                     # Keep secrets in memory instead of on the disk.
                     mounts.mount_tmpfs(path)
-                    path.chmod(0o777)
+                    path.chmod(_TMPFS_MODE)
                 atomic_writer.write(path, files, now, group=_group(pod))
                 return path
         except (OSError, quantity.QuantityError) as error:
@@ -281,7 +282,8 @@ def _empty_dir(name: str, path: Path, source: EmptyDirVolumeSource, group: int |
         mounts.mount_tmpfs(path, size_bytes=size)
         fresh = True
     if fresh:
-        mode = source.mode if source.HasField("mode") else 0o777
+        default_mode = _TMPFS_MODE if source.medium == "Memory" else 0o777
+        mode = source.mode if source.HasField("mode") else default_mode
         if group is not None:
             os.chown(path, -1, group)
             mode |= _SETGID | 0o070

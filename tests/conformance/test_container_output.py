@@ -167,7 +167,7 @@ def _empty_dir_cases() -> Iterator[Case]:
         script = f"stat -c %a /v; grep ' /v ' /proc/mounts | grep -o '^{kind}'"
         yield Case(
             f"volume on {name if medium else 'default medium'} should have the correct mode",
-            f"777\n{kind}",
+            f"{1777 if medium else 777}\n{kind}",
             script,
             volume=volume,
         )
