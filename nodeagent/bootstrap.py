@@ -189,11 +189,11 @@ class Agent:
         self._round_trips = RoundTrips(api, config.node_name, config.port, clock)
         services = Informer(api.services, clock=clock)
         pods_informer: PodSource = NoPods()
-        self._relays: list[WatchRelay[Service] | WatchRelay[Pod]] = []
+        self._relays: list[WatchRelay[Service]] = []
         if not config.standalone:
             on_node = f"spec.nodeName={config.node_name}"
-            pods_informer = pods = Informer(api.pods, field_selector=on_node, clock=clock)
-            self._relays += [WatchRelay(services, clock), WatchRelay(pods, clock, field_selector=on_node)]
+            pods_informer = Informer(api.pods, field_selector=on_node, clock=clock)
+            self._relays.append(WatchRelay(services, clock))
         handlers = ProbeHandlers(self.runtime)
         self._devices = DeviceManager(self.folders.device_plugins)
         self._devices.changed = self.node.wake

@@ -1,6 +1,6 @@
 """Cluster DNS, one server per node.
 
-`zone.py` turns Services and EndpointSlices into records, `answers.py` answers questions from them, `search_path.py`
-finds the final answer to the first query of a search path, `forwarder.py` asks other resolvers for everything else.
+`zone.py` turns Services and EndpointSlices into records, `answers.py` answers questions from them, `forwarder.py`
+asks other resolvers for everything else.
 `wire.py` alone knows the format of messages, `server.py` the sockets.
 """

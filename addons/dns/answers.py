@@ -1,4 +1,8 @@
-"""Answers from the cluster's zone, and the final answer to the first query of a search path."""
+"""Answers from the cluster's zone.
+
+The client walks its search path itself. A server cannot do that for it: `db-0.dev.shop.svc.cluster.local` may be the
+first try for the outside name `db-0.dev`, or a pod that is not ready, whose clients must not reach a stranger.
+"""
 
 from __future__ import annotations
 
@@ -46,26 +50,3 @@ def lookup(zone: Zone, name: str, kind: int) -> Answer | ForwardedQuestion:
 def _matching(found: Mapping[int, Iterable[ResourceRecord]], kind: int) -> list[tuple[int, ResourceRecord]]:
     wanted = [each for each in found if kind in (each, ANY) or each == CNAME]
     return [(each, record) for each in wanted for record in sorted(found[each], key=lambda one: (one.value, one.port))]
-
-
-def base_of_search(name: str, namespace: str, domain: str) -> str:
-    """Return the name that a program looked up; empty if the query is not the first one of its search path.
-
-    A resolver with `ndots:5` asks for `example.com.shop.svc.cluster.local` before it asks for `example.com`.
-    """
-    suffix = f".{namespace}.svc.{domain}"
-    return name.removesuffix(suffix) if namespace and name.endswith(suffix) else ""
-
-
-def search(zone: Zone, name: str, kind: int, namespace: str) -> Answer | ForwardedQuestion:
-    """Answer a question of a pod. The first query of a search path gets the answer that the last one would get."""
-    direct = lookup(zone, name, kind)
-    base = base_of_search(name, namespace, zone.domain)
-    if not base or not isinstance(direct, Answer) or direct.code != NXDOMAIN:
-        return direct
-    for candidate in (f"{base}.svc.{zone.domain}", f"{base}.{zone.domain}"):
-        found = lookup(zone, candidate, kind)
-        if isinstance(found, Answer) and found.code == NOERROR:
-            return Answer(NOERROR, ((name, CNAME, ResourceRecord(candidate)), *found.records), zone.domain)
-    # A single label such as "web" is no name of the outside world.
-    return ForwardedQuestion(base, alias=True) if "." in base else direct

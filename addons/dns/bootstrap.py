@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
+from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 
 import structlog
@@ -39,6 +40,7 @@ class DnsSettings:
         resolvers: addresses of other resolvers, for names outside the cluster.
         resolv_conf: file whose name servers replace them whenever it changes; None: they are fixed.
         watch_relay_dir: directory of the sockets of the node's watch relays; None: watches are not shared.
+        networks: networks of pods and Services.
     """
 
     config: Path | None
@@ -49,6 +51,7 @@ class DnsSettings:
     resolvers: Sequence[str]
     resolv_conf: Path | None = None
     watch_relay_dir: Path | None = None
+    networks: Sequence[IPv4Network | IPv6Network] = ()
 
 
 async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
@@ -68,15 +71,12 @@ async def serve(settings: DnsSettings, stop: asyncio.Event) -> None:
         informers = (
             Informer(through_relay(api.services, relays), clock=clock),
             Informer(through_relay(api.endpointslices, relays), clock=clock),
-            Informer(
-                through_relay(api.pods, relays), field_selector=f"spec.nodeName={settings.node_name}", clock=clock
-            ),
         )
         informers[1].on_change(ApiserverAddresses(api, context, settings.config).note)
-        zone = Zone(settings.domain)
-        records = ClusterRecords(zone, *informers)
+        zone = Zone(settings.domain, settings.networks)
+        ClusterRecords(zone, *informers)
         forwarder = Forwarder(settings.resolvers, clock)
-        server = DnsServer(Resolver(zone, forwarder, records.namespace_of))
+        server = DnsServer(Resolver(zone, forwarder))
         identity = identity_file(context.certificate, context.key)
         managers = [CertificateManager(api, clock, identity, API_CLIENT)] if identity is not None else []
         async with asyncio.TaskGroup() as group, renewing(*managers):

@@ -31,6 +31,13 @@ def _address(text: str) -> str:
         raise argparse.ArgumentTypeError(str(error)) from None
 
 
+def _networks(text: str) -> list[ipaddress.IPv4Network | ipaddress.IPv6Network]:
+    try:
+        return [ipaddress.ip_network(each) for each in text.split(",")]
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
     text = "Resolves the names of Services and pods for the pods of this node, and asks other resolvers for the rest."
@@ -44,6 +51,12 @@ def parser() -> argparse.ArgumentParser:
     )
     group.add_argument("--port", type=int, default=53, metavar="PORT", help="port to listen on")
     group.add_argument("--cluster-domain", default="cluster.local", metavar="DOMAIN", help="domain of the cluster")
+    group.add_argument(
+        "--cluster-networks",
+        type=_networks,
+        metavar="CIDR,...",
+        help="networks of pods and Services; other resolvers are not asked for the names of their addresses",
+    )
     group.add_argument(
         "--resolv-conf",
         type=Path,
@@ -67,4 +80,5 @@ def settings_of(given: argparse.Namespace) -> DnsSettings:
         resolvers=[each for each in resolvers_in(given.resolv_conf) if each != given.address],
         resolv_conf=given.resolv_conf,
         watch_relay_dir=given.watch_relay_dir,
+        networks=given.cluster_networks or (),
     )

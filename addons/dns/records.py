@@ -1,9 +1,8 @@
-"""Keeps the zone and the addresses of this node's pods current."""
+"""Keeps the zone current."""
 
 from __future__ import annotations
 
 from steersman.controller.informer import Informer, Key, key_of
-from steersman.core.v1.pod_pb2 import Pod
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 
@@ -19,19 +18,15 @@ def _service_of(endpoint_slice: EndpointSlice) -> list[str]:
 
 
 class ClusterRecords:
-    """Follows Services, EndpointSlices and pods."""
+    """Follows Services and EndpointSlices."""
 
-    def __init__(
-        self, zone: Zone, services: Informer[Service], slices: Informer[EndpointSlice], pods: Informer[Pod]
-    ) -> None:
+    def __init__(self, zone: Zone, services: Informer[Service], slices: Informer[EndpointSlice]) -> None:
         self._zone = zone
         self._services = services
         self._slices = slices
-        self._namespaces: dict[str, str] = {}
         slices.add_index(BY_SERVICE, _service_of)
         services.on_change(lambda old, new: self._update(key_of(new if new is not None else old)))
         slices.on_change(self._slice_changed)
-        pods.on_change(self._pod_changed)
 
     def _slice_changed(self, old: EndpointSlice | None, new: EndpointSlice | None) -> None:
         for name in {name for each in (old, new) if each is not None for name in _service_of(each)}:
@@ -42,15 +37,3 @@ class ClusterRecords:
         service = self._services.shared.get(key)
         slices = self._slices.shared.by_index(BY_SERVICE, str(key))
         self._zone.replace(key, records_of(service, slices, self._zone.domain) if service is not None else {})
-
-    def _pod_changed(self, old: Pod | None, new: Pod | None) -> None:
-        if old is not None:
-            for address in old.status.pod_ips:
-                self._namespaces.pop(address.ip, None)
-        if new is not None and not new.spec.host_network:
-            for address in new.status.pod_ips:
-                self._namespaces[address.ip] = new.metadata.namespace
-
-    def namespace_of(self, address: str) -> str:
-        """Return the namespace of the pod with an address; empty if there is none."""
-        return self._namespaces.get(address, "")

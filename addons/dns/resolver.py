@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+from collections.abc import Coroutine
 from typing import Any
 
 import structlog
 
 from addons.dns import wire
-from addons.dns.answers import ForwardedQuestion, search
+from addons.dns.answers import ForwardedQuestion, lookup
 from addons.dns.forwarder import Forwarder, ForwardError
 from addons.dns.wire import Answer, Query
 from addons.dns.zone import Zone
@@ -22,34 +22,30 @@ READY_MAX = 20_000
 class Resolver:
     """Answers messages."""
 
-    def __init__(self, zone: Zone, forwarder: Forwarder, namespace_of: Callable[[str], str]) -> None:
+    def __init__(self, zone: Zone, forwarder: Forwarder) -> None:
         """Create a resolver.
 
         Args:
             zone: the records of the cluster.
             forwarder: asks other resolvers.
-            namespace_of: returns the namespace of the pod with an address; empty if there is none.
         """
         self._zone = zone
         self._forwarder = forwarder
-        self._namespace_of = namespace_of
-        # Responses without their ID, by the query without its ID and the namespace of the client.
-        self._ready: dict[tuple[bytes, str], bytes] = {}
+        # Responses without their ID, by the query without its ID.
+        self._ready: dict[bytes, bytes] = {}
         self._generation = zone.generation
 
-    def respond(self, data: bytes, client: str, *, over_tcp: bool = False) -> bytes | Coroutine[Any, Any, bytes]:
+    def respond(self, data: bytes, *, over_tcp: bool = False) -> bytes | Coroutine[Any, Any, bytes]:
         """Return the response to a message, or a coroutine that returns it.
 
         Args:
             data: the message.
-            client: address of the client.
             over_tcp: the response may be large.
         """
         if self._generation != self._zone.generation:
             self._ready.clear()
             self._generation = self._zone.generation
-        namespace = self._namespace_of(client)
-        ready = self._ready.get((data[2:], namespace)) if not over_tcp else None
+        ready = self._ready.get(data[2:]) if not over_tcp else None
         if ready is not None:
             return data[:2] + ready
         try:
@@ -58,14 +54,14 @@ class Resolver:
             return wire.error(error.identity, wire.FORMERR) if error.identity is not None else b""
         if not query.is_supported:
             return wire.respond(query, Answer(wire.NOTIMP))
-        found = search(self._zone, query.name, query.kind, namespace)
+        found = lookup(self._zone, query.name, query.kind)
         if isinstance(found, ForwardedQuestion):
             return self._forward(query, found, over_tcp=over_tcp)
         response = _fit(query, wire.respond(query, found), over_tcp=over_tcp)
         if not over_tcp:
             if len(self._ready) >= READY_MAX:
                 self._ready.clear()
-            self._ready[(data[2:], namespace)] = response[2:]
+            self._ready[data[2:]] = response[2:]
         return response
 
     async def _forward(self, query: Query, forward: ForwardedQuestion, *, over_tcp: bool) -> bytes:

@@ -59,7 +59,7 @@ class DnsServer:
             except OSError:
                 # Nothing to read, or an earlier response was refused by its client.
                 return
-            response = self._resolver.respond(data, client[0])
+            response = self._resolver.respond(data)
             if isinstance(response, bytes):
                 _send(datagrams, response, client)
             elif len(self._waiting) < WAITING_MAX:
@@ -80,14 +80,13 @@ class DnsServer:
             writer.close()
             return
         self._connections += 1
-        client = writer.get_extra_info("peername")[0]
         try:
             with suppress(TimeoutError, asyncio.IncompleteReadError, ConnectionError):
                 while True:
                     async with asyncio.timeout(IDLE_S):
                         size = int.from_bytes(await reader.readexactly(2), "big")
                         data = await reader.readexactly(size)
-                        response = self._resolver.respond(data, client, over_tcp=True)
+                        response = self._resolver.respond(data, over_tcp=True)
                         message = response if isinstance(response, bytes) else await response
                         writer.write(len(message).to_bytes(2, "big") + message)
                         await writer.drain()

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from steersman.core.v1.service_pb2 import Service
@@ -49,6 +50,17 @@ def address_type(address: str) -> int:
 def reverse_name(address: str) -> str:
     """Return the name of an address for reverse look-ups."""
     return ipaddress.ip_address(address).reverse_pointer
+
+
+def _address_of(name: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    """Return the address of a reverse name; None for other names."""
+    labels = name.split(".")[-3::-1]
+    with suppress(ValueError):
+        if name.endswith(".in-addr.arpa"):
+            return ipaddress.IPv4Address(".".join(labels))
+        if name.endswith(".ip6.arpa"):
+            return ipaddress.IPv6Address(bytes.fromhex("".join(labels)))
+    return None
 
 
 def _hostname(endpoint: Endpoint, address: str) -> str:
@@ -109,7 +121,9 @@ class Zone:
         generation: changes with every change of a record.
     """
 
-    def __init__(self, domain: str) -> None:
+    def __init__(self, domain: str, networks: Sequence[ipaddress.IPv4Network | ipaddress.IPv6Network] = ()) -> None:
+        """Create the zone of a domain, and of the reverse names of these networks."""
+        self._networks = networks
         self.domain = domain.strip(".").lower()
         self.generation = 0
         self._services: dict[Hashable, Records] = {}
@@ -175,4 +189,10 @@ class Zone:
 
     def contains(self, name: str) -> bool:
         """Return whether a name belongs to this zone, whether it exists or not."""
-        return name == self.domain or name.endswith(f".{self.domain}") or name in self._records
+        if name == self.domain or name.endswith((f".{self.domain}", ".svc")) or name in self._records:
+            return True
+        # With `ndots:5` a client appends the node's search domains to a full name before it tries the name itself.
+        if f".svc.{self.domain}." in name or f".pod.{self.domain}." in name:
+            return True
+        address = _address_of(name)
+        return address is not None and any(address in network for network in self._networks)

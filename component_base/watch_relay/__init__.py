@@ -1,6 +1,6 @@
 """Watches that the services of a node share, so that the apiserver sends a change to each node once.
 
-    node agent   relays Services, and the pods of its node
+    node agent   relays Services
     netproxy     relays EndpointSlices
 
 A relay serves the kind's rpc `Watch` from an informer, on a unix socket in the directory of `--watch-relay-dir`. Its

@@ -97,6 +97,8 @@ def programs(given: Node) -> list[Program]:
         f"--metrics-address={machine.address}:10249",
         *serving,
     )
+    networks = f"--cluster-networks={settings.pod_networks},{settings.service_networks}"
+    dns = service("addons.dns", "dns", f"--address={DNS_ADDRESS}", networks)
     # Containers get their own OOM scores, but crun leaves containerd's to the commands of exec and of probes.
     is_inherited = given.runtime.oci_runtime == "crun"
     return [
@@ -108,7 +110,7 @@ def programs(given: Node) -> list[Program]:
         ),
         Program("nodeagent", nodeagent, oom_score_adj=NODE_OOM_SCORE_ADJ),
         Program("netproxy", netproxy, oom_score_adj=NODE_OOM_SCORE_ADJ),
-        Program("dns", service("addons.dns", "dns", f"--address={DNS_ADDRESS}"), niceness=5),
+        Program("dns", dns, niceness=5),
         # It takes a normal priority when it serves, so that it delays neither the start of others nor pods.
         Program("volumes", _volumes(given), niceness=19),
     ]

@@ -75,7 +75,7 @@ async def _serve() -> None:
     for number in range(SERVICES):
         address = ResourceRecord(f"10.96.{number // 250}.{number % 250 + 1}")
         zone.replace(number, {_name(number): {A: frozenset({address})}})
-    server = DnsServer(Resolver(zone, Forwarder([], RealClock()), lambda _address: "default"))
+    server = DnsServer(Resolver(zone, Forwarder([], RealClock())))
     print(await server.listen(HOST, 0), flush=True)
     await asyncio.Event().wait()
 

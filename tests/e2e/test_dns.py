@@ -63,7 +63,7 @@ def test_pods_resolve_services_and_each_other(cluster: World, client: str) -> No
     assert "Hello from" in page
 
 
-@pytest.mark.parametrize(("service", "kinds"), [("dns", 3), ("netproxy", 1)])
+@pytest.mark.parametrize(("service", "kinds"), [("dns", 2), ("netproxy", 1)])
 def test_the_services_of_a_node_come_to_share_their_watches(cluster: World, service: str, kinds: int) -> None:
     def relayed_kinds() -> int:
         """Count the kinds that no longer come from the apiserver."""

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from ipaddress import ip_network
 from typing import Any
 
 import pytest
 from steersman.core.v1 import Service
 from steersman.discovery.v1 import EndpointSlice
 
-from addons.dns.answers import ForwardedQuestion, lookup, search
+from addons.dns.answers import ForwardedQuestion, lookup
 from addons.dns.wire import NOERROR, NXDOMAIN, Answer
-from addons.dns.zone import AAAA, CNAME, PTR, SRV, TXT, A, Zone, records_of
+from addons.dns.zone import AAAA, CNAME, PTR, SRV, TXT, A, Zone, records_of, reverse_name
 
 DOMAIN = "cluster.local"
 
@@ -34,7 +35,7 @@ def endpoints(*rows: tuple[str, str, bool]) -> EndpointSlice:
 
 @pytest.fixture
 def zone() -> Zone:
-    made = Zone("cluster.local.")
+    made = Zone("cluster.local.", [ip_network("10.244.0.0/16"), ip_network("fd00::/64")])
     db = endpoints(("10.244.1.5", "db-0", True), ("10.244.1.6", "", True), ("10.244.1.7", "db-2", False))
     for each, slices in (
         (service("web", "10.96.0.7"), []),
@@ -108,20 +109,26 @@ def test_the_specified_records(zone: Zone, name: str, kind: int, expected: list[
 
 
 @pytest.mark.parametrize(
-    ("name", "expected"),
+    "name",
     [
-        ("web.shop.svc.cluster.local", ["10.96.0.7"]),
-        ("web.shop.shop.svc.cluster.local", ["web.shop.svc.cluster.local", "10.96.0.7"]),
-        ("web.shop.svc.shop.svc.cluster.local", ["web.shop.svc.cluster.local", "10.96.0.7"]),
-        ("example.com.shop.svc.cluster.local", "forward example.com"),
-        ("missing.shop.svc.cluster.local", "NXDOMAIN"),
-        ("example.com.other.svc.cluster.local", "NXDOMAIN"),
+        "web.shop.svc.cluster.local.shop.svc.cluster.local",
+        "web.shop.svc.cluster.local.lan",
+        "10-244-9-9.shop.pod.cluster.local.lan",
+        "db-2.db.shop.svc.cluster.local",
+        "missing.shop.svc",
+        reverse_name("10.244.9.9"),
+        reverse_name("fd00::9"),
     ],
 )
-def test_the_first_query_of_a_search_path_gets_the_final_answer(
-    zone: Zone, name: str, expected: list[str] | str
-) -> None:
-    assert shown(search(zone, name, A, "shop")) == expected
+def test_missing_names_of_the_cluster_are_not_forwarded(zone: Zone, name: str) -> None:
+    assert shown(lookup(zone, name, A)) == "NXDOMAIN"
+
+
+@pytest.mark.parametrize(
+    "name", ["a.svc.example", reverse_name("10.245.0.1"), reverse_name("fd01::9"), "x.ip6.arpa", "10.in-addr.arpa"]
+)
+def test_similar_names_are_forwarded(zone: Zone, name: str) -> None:
+    assert shown(lookup(zone, name, PTR)) == f"forward {name}"
 
 
 def test_a_deleted_service_leaves_nothing(zone: Zone) -> None:

@@ -16,7 +16,7 @@ from addons.dns import resolv_conf
 from addons.dns.forwarder import Forwarder
 from addons.dns.resolver import Resolver
 from addons.dns.server import DnsServer
-from addons.dns.zone import AAAA, ResourceRecord, Zone
+from addons.dns.zone import AAAA, CNAME, ResourceRecord, Zone
 from addons.dns.zone import A as ADDRESS
 from tests.support.eventually import eventually
 
@@ -69,9 +69,10 @@ async def serving() -> AsyncIterator[tuple[int, Upstream]]:
     udp, _ = await asyncio.get_running_loop().create_datagram_endpoint(lambda: upstream, local_addr=(HOST, port))
     zone = Zone("cluster.local")
     zone.replace("web", {"web.shop.svc.cluster.local": {ADDRESS: frozenset({ResourceRecord("10.96.0.7")})}})
+    zone.replace("api", {"api.shop.svc.cluster.local": {CNAME: frozenset({ResourceRecord("www.example")})}})
     many = frozenset(ResourceRecord(f"fd00::{number:x}") for number in range(1, MANY))
     zone.replace("many", {"many.shop.svc.cluster.local": {AAAA: many}})
-    server = DnsServer(Resolver(zone, Forwarder([HOST], RealClock(), port=port), lambda _address: "shop"))
+    server = DnsServer(Resolver(zone, Forwarder([HOST], RealClock(), port=port)))
     try:
         yield await server.listen(HOST, 0), upstream
     finally:
@@ -94,7 +95,7 @@ async def test_cluster_names_and_others_are_resolved() -> None:
         for _ in range(2):
             assert addresses(await ask(port, "web.shop.svc.cluster.local")) == ["10.96.0.7"]
             assert addresses(await ask(port, "www.example")) == ["192.0.2.1"]
-            found = await ask(port, "www.example.shop.svc.cluster.local")
+            found = await ask(port, "api.shop.svc.cluster.local")
             assert addresses(found) == ["www.example.", "192.0.2.1"]
             assert (await ask(port, "missing.example")).header.rcode == 3
         assert sorted(upstream.asked) == ["missing.example.", "www.example."], "answers are cached"
