@@ -59,6 +59,7 @@ from controllers.service_account import ServiceAccountController
 from controllers.stateful_set.controller import StatefulSetController
 from controllers.storage_capacity import StorageCapacityController
 from controllers.token_cleaner import TokenCleaner
+from controllers.token_secret import TokenSecretController
 from controllers.ttl_after_finished import TTLAfterFinishedController
 from controllers.volume_attachment.attacher import VolumeAttacher
 from controllers.volume_attachment.controller import AttachmentController
@@ -133,6 +134,7 @@ CONTROLLERS: dict[str, Setup] = {
     ),
     "namespace": lambda manager, _: NamespaceController(manager),
     "serviceaccount": lambda manager, _: ServiceAccountController(manager),
+    "serviceaccount-token": lambda manager, settings: TokenSecretController(manager, settings.root_ca),
     "resourcequota": lambda manager, _: ResourceQuotaController(
         manager, [kind for kind in kinds.built_in() if kind.kind != "Event"]
     ),

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import hashlib
+import hmac
 from collections import OrderedDict
 from collections.abc import Callable, Mapping, Sequence
 
 from steersman.clock import Clock
+from steersman.rules import token_secrets
 
 from apiserver import errors
 from apiserver.authn.access import account_groups
@@ -112,7 +114,23 @@ class ServiceAccountTokens:
                 # The node is informational. The pod decides.
                 continue
             await self._check_exists(_SERVICES[kind], kind, "" if kind == "node" else claims.namespace, named)
+        if "secret" in claims.bound and claims.expires_s - claims.issued_s == token_secrets.LIFETIME_S:
+            await self._check_token_secret(token, claims)
         return _user(claims), shared
+
+    async def _check_token_secret(self, token: str, claims: Claims) -> None:
+        """Check that a token Secret still holds its token. No expiry ends it, so no finalizer may prolong it."""
+        name = claims.bound["secret"].name
+        revoked = errors.Unauthenticated(f"the token of the secret {name!r} was revoked")
+        try:
+            secret, _ = await self._registries[_SERVICES["secret"]].get_object(claims.namespace, name)
+            account, _ = await self._registries[ACCOUNTS].get_object(claims.namespace, claims.account.name)
+        except errors.ObjectNotFound as error:
+            raise revoked from error
+        is_held = hmac.compare_digest(secret.data.get("token", b""), token.encode())
+        is_deleted = any(each.metadata.HasField("deletion_timestamp") for each in (secret, account))
+        if secret.type == token_secrets.TYPE and (is_deleted or not is_held):
+            raise revoked
 
     def _verify(self, token: str) -> Claims:
         digest = hashlib.sha256(token.encode(errors="surrogatepass")).digest()

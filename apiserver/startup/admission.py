@@ -14,6 +14,7 @@ from apiserver.admission.default_ingress_class import DefaultIngressClass
 from apiserver.admission.default_storage_class import DefaultStorageClass
 from apiserver.admission.escalation import Escalation
 from apiserver.admission.external_ips import ExternalIPs
+from apiserver.admission.ingress_secrets import IngressSecrets
 from apiserver.admission.limits.limit_ranger import LimitRanger
 from apiserver.admission.limits.node_capacity import NodeCapacity
 from apiserver.admission.limits.resource_quota import QuotaAdmission
@@ -85,6 +86,7 @@ def admission_plugins(
         CertificateRequests(authorizer),
         PodCertificates(authorizer, clock),
         ExternalIPs(authorizer),
+        IngressSecrets(),
         NamespaceTenants(authorizer, namespaces, caches, storage),
         ApiserverLeases(authorizer),
         ClaimResize(registries["steersman.storage.v1.StorageClasses"]),

@@ -221,6 +221,7 @@ _SYSTEM: dict[str, list[PolicyRule]] = {
         rule(READ, "*", "*"),
         rule("create update patch delete", _LEASES, "leases"),
         rule("create", _CORE, "serviceaccounts serviceaccounts/token secrets"),
+        rule("update delete", _CORE, "secrets"),
         rule("create", _AUTHN, "tokenreviews"),
         rule("create", _AUTHZ, "subjectaccessreviews"),
         _EVENTS,

@@ -19,6 +19,7 @@ from steersman.certificates.v1.certificate_signing_request_pb2 import (
 )
 from steersman.client import Api
 from steersman.core.v1.pod_pb2 import Pod
+from steersman.core.v1.secret_pb2 import Secret
 from steersman.core.v1.service_account_pb2 import ServiceAccountTokenRequest
 from steersman.meta.v1.requests_pb2 import WriteOptions
 
@@ -48,6 +49,7 @@ async def create_token(
     audiences: Sequence[str] = (),
     expiration_s: int | None = None,
     pod: Pod | None = None,
+    secret: Secret | None = None,
 ) -> TokenRequest:
     """Create a token of a service account.
 
@@ -58,18 +60,22 @@ async def create_token(
         audiences: intended recipients of the token; none: the apiserver.
         expiration_s: requested lifetime in seconds; the server may shorten it.
         pod: bind the token to this pod; it becomes invalid when the pod is deleted.
+        secret: without a pod, bind it to this Secret.
 
     Raises:
-        NotFound: there is no such account or pod.
+        NotFound: there is no such account, pod or Secret.
         Forbidden: the caller may not create tokens of this account.
     """
     request = ServiceAccountTokenRequest(namespace=namespace or api.namespace, name=account)
     request.request.spec.audiences.extend(audiences)
     if expiration_s is not None:
         request.request.spec.expiration_seconds = expiration_s
-    if pod is not None:
+    if (holder := pod or secret) is not None:
         bound = request.request.spec.bound_object_ref
-        bound.kind, bound.api_version, bound.name, bound.uid = "Pod", "v1", pod.metadata.name, pod.metadata.uid
+        bound.api_version = "v1"
+        bound.kind = holder.DESCRIPTOR.name
+        bound.name = holder.metadata.name
+        bound.uid = holder.metadata.uid
     method = api.channel.unary_unary(
         "/steersman.core.v1.ServiceAccounts/CreateToken",
         request_serializer=ServiceAccountTokenRequest.SerializeToString,

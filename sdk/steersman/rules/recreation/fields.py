@@ -7,6 +7,7 @@ Values that an author wrote always stay; the field managers tell them from the v
     addresses and ports    stay     stay              new
     a pod's node           stays    new               new
     a claim's volume       stays    its deleted data  new, filled by the restore
+    a Secret's token       new      new               new
     owners                 stay     set later         set later
 """
 
@@ -18,6 +19,7 @@ from enum import Enum, auto
 
 from steersman.messages import codec
 from steersman.meta.v1 import ManagedFieldsEntry, ObjectMeta
+from steersman.rules import token_secrets
 from steersman.rules.recreation.manifest import CLAIM, Manifest, annotations_of, group_kind, is_custom, place_of
 from steersman.rules.tenants import EARLIER_UIDS, RESTORED_FROM
 from steersman.rules.volumes.persistent_volumes import BIND_COMPLETED, DATA_MISSING, UNDO_OF
@@ -73,6 +75,8 @@ def creatable(manifest: Manifest, origin: Origin) -> Manifest:
             _drop(spec, "selector")
             for each in (result, spec.get("template") or {}):
                 _drop((each.get("metadata") or {}).get("labels") or {}, *_JOB_LABELS)
+        case "Secret" if manifest.get("type") == token_secrets.TYPE:
+            _drop_token(result, manifest)
         case "Deployment.apps" if origin is not Origin.EXPORT:
             _drop(annotations_of(result), "deployment.kubernetes.io/revision")
     return result
@@ -142,6 +146,17 @@ def with_new_addresses(service: Manifest) -> Iterator[Manifest]:
             for port in spec.get("ports", ()):
                 _drop(port, "nodePort")
         yield changed
+
+
+def _drop_token(secret: Manifest, saved: Manifest) -> None:
+    """Make the controller fill a token Secret again: its token was bound to the earlier UIDs."""
+    _drop(annotations_of(secret), token_secrets.ACCOUNT_UID)
+    data = secret.get("data") or {}
+    _drop(data, "ca.crt")
+    for key in ("token", "namespace"):
+        paths = (("f:data", f"f:{key}"), ("f:stringData", f"f:{key}"))
+        if not any(is_written(saved, *path, except_by=[token_secrets.MANAGER]) for path in paths):
+            _drop(data, key)
 
 
 def _unschedule(spec: Manifest, saved: Manifest) -> None:
