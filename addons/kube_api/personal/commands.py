@@ -14,6 +14,10 @@ from steer.flags.params import Command
 if TYPE_CHECKING:
     from steersman.client import Api
 
+    from addons.kube_api.personal.grant import Grant
+
+DURATION_MIN_S = 600
+
 
 @click.command(
     cls=Command,
@@ -22,25 +26,108 @@ Examples:
   steer kubeconfig && kubectl get pods
   steer kubeconfig --context shop --file shop.yaml
   steer kubeconfig --file -                  print it
+  steer kubeconfig --for ci --clusterrole edit -n shop --file ci.yaml
+  steer kubeconfig --for laptop --clusterrole cluster-admin -A --file laptop.yaml
 """,
 )
 @click.option(
     "--file", metavar="FILE", help="The kubeconfig, or - to print one.  [default: $KUBECONFIG or ~/.kube/config]"
 )
+@click.option(
+    "--for", "holder", metavar="NAME", help="Write a kubeconfig for another machine, which needs only kubectl."
+)
+@click.option("--clusterrole", default="", metavar="NAME", help="With --for: its ClusterRole, such as view or edit.")
+@click.option("--role", default="", metavar="NAME", help="With --for: its Role.")
+@session.namespace_option
+@click.option("-A", "--all-namespaces", is_flag=True, help="With --for: grant the ClusterRole in the whole cluster.")
+@click.option("--duration", default="", metavar="DURATION", help="With --for: its lifetime.  [default: until revoked]")
+@click.option(
+    "--server", default="", metavar="HOST[:PORT]", help="With --for: the address.  [default: a control plane]"
+)
 @click.pass_context
-def kubeconfig(ctx: click.Context, file: str | None) -> None:
+def kubeconfig(
+    ctx: click.Context,
+    *,
+    file: str | None,
+    holder: str | None,
+    clusterrole: str,
+    role: str,
+    namespace: str | None,
+    all_namespaces: bool,
+    duration: str,
+    server: str,
+) -> None:
     """Let kubectl, helm, k9s and other clients of Kubernetes use this cluster, with your own permissions.
 
     It adds the context steersman-NAME to your kubeconfig, and makes it the current one. The clients talk to a server on
-    your loopback, which starts when one of them needs it and ends when it has been idle for ten minutes. The addon
-    kube-api is needed only for programs in pods.
+    your loopback, which starts when one of them needs it and ends when it has been idle for ten minutes.
+
+    With --for it creates the service account kubeconfig-NAME with one role, and writes a new file with its token and
+    the address of the addon kube-api. Deleting the binding kubeconfig-NAME revokes it.
     """
+    if holder is None:
+        if clusterrole or role or all_namespaces or duration or server:
+            raise CommandError("--clusterrole, --role, -A, --duration and --server need --for NAME", USAGE)
+        _write_own(ctx, file, namespace)
+        return
+
+    from steersman.rbac.v1 import RoleRef
+    from steersman.rules.token_secrets import LIFETIME_S
+
+    from addons.kube_api.personal.grant import Grant
+
+    if bool(clusterrole) == bool(role):
+        raise CommandError("--for needs either --clusterrole or --role, such as --clusterrole view", USAGE)
+    if all_namespaces and (role or namespace):
+        raise CommandError("-A cannot be combined with --role or --namespace", USAGE)
+    if not file:
+        raise CommandError("--for needs --file FILE, or --file - to print the kubeconfig", USAGE)
+    if file != "-" and Path(file).exists():
+        # Other credentials in it would travel along, or be lost.
+        raise CommandError(f"{file} exists; remove it, or name a new file")
+    lifetime_s = int(min(session.parse_duration(duration), LIFETIME_S)) if duration else LIFETIME_S
+    if lifetime_s < DURATION_MIN_S:
+        raise CommandError("--duration must be at least 10m", USAGE)
+    reference = RoleRef(kind="Role" if role else "ClusterRole", name=role or clusterrole)
+    scope = "" if all_namespaces else session.load_context(ctx, namespace).namespace
+    _write_for_other(ctx, file, Grant(f"kubeconfig-{holder}", reference, scope, lifetime_s), server)
+
+
+def _write_for_other(ctx: click.Context, file: str, grant: Grant, server: str) -> None:
+    from steersman._yaml.text import dump
+
+    from addons.kube_api.personal import address
+    from addons.kube_api.personal import kubeconfig as files
+    from addons.kube_api.personal.grant import granted
+
+    context = session.load_context(ctx, grant.namespace or None)
+
+    async def work(api: Api) -> None:
+        authority = context.authority.read_bytes() if isinstance(context.authority, Path) else context.authority
+        if not authority:
+            raise CommandError(f"context {context.name} has no certificate authority; choose another with --context")
+        url = f"https://{await address.find(api, context, authority, server)}"
+        async with granted(api, grant) as token:
+            content = files.self_contained(f"{grant.name}@{context.name}", url, authority, token, context.namespace)
+            if file == "-":
+                click.echo(dump([content]), nl=False)
+            else:
+                files.merge_into(Path(file), content)
+        scope = f"the namespace {grant.namespace}" if grant.namespace else "the whole cluster"
+        click.echo(f"{grant.name} has the role {grant.role.name} in {scope}, at {url}", err=True)
+        click.echo(f"to revoke it: {grant.revocation}", err=True)
+
+    session.run(ctx, grant.namespace or None, work)
+
+
+def _write_own(ctx: click.Context, file: str | None, namespace: str | None) -> None:
     from steersman import config
     from steersman._yaml.text import dump
 
     from addons.kube_api.personal import kubeconfig as files
 
-    flags, context = session.global_options_of(ctx), session.load_context(ctx, None)
+    flags = session.global_options_of(ctx)
+    context = session.load_context(ctx, namespace)
     if flags.impersonation:
         raise CommandError("a kubeconfig has your own identity; give --as to kubectl instead", USAGE)
     own = files.entries(files.ensure_profile(flags.config or config.default_path(), context.name), context)

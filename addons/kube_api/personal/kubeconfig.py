@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import os
 import secrets
@@ -69,12 +70,22 @@ def entries(profile: Profile, context: Context) -> Kubeconfig:
         "interactiveMode": "Never",
     }
     cluster = {"server": f"https://{HOST}:{profile.port}", "certificate-authority": str(profile.authority)}
+    return _one_context(name, cluster, {"exec": plugin}, context.namespace)
+
+
+def self_contained(name: str, server: str, authority: bytes, token: str, namespace: str) -> Kubeconfig:
+    """Return a kubeconfig that needs no other file or program."""
+    cluster = {"server": server, "certificate-authority-data": base64.b64encode(authority).decode()}
+    return _one_context(name, cluster, {"token": token}, namespace)
+
+
+def _one_context(name: str, cluster: dict[str, str], user: dict[str, object], namespace: str) -> Kubeconfig:
     return {
         "apiVersion": "v1",
         "kind": "Config",
         "clusters": [{"name": name, "cluster": cluster}],
-        "users": [{"name": name, "user": {"exec": plugin}}],
-        "contexts": [{"name": name, "context": {"cluster": name, "user": name, "namespace": context.namespace}}],
+        "users": [{"name": name, "user": user}],
+        "contexts": [{"name": name, "context": {"cluster": name, "user": name, "namespace": namespace}}],
         "current-context": name,
     }
 
