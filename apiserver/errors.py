@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from steersman.errors import FieldViolation
 
@@ -70,6 +71,15 @@ class RevisionCompacted(ApiserverError):
         self.revision, self.oldest = revision, oldest
 
 
+class RevisionTooLarge(ApiserverError):
+    """The store has not reached the requested revision."""
+
+    def __init__(self, revision: int, current: int) -> None:
+        super().__init__(f"revision {revision} is still to come: the store is at {current}; read without a revision")
+        self.revision = revision
+        self.current = current
+
+
 class SlowWatcher(ApiserverError):
     """A watch was closed because more than `limit` events were queued."""
 
@@ -93,6 +103,15 @@ class Forbidden(ApiserverError):
         self.user, self.verb, self.resource, self.why = user, verb, resource, why
 
 
+class NoPermission(Forbidden):
+    """No rule allows the request itself."""
+
+    def __init__(self, user: str, verb: str, resource: str, why: str, *, namespace: str, name: str) -> None:
+        super().__init__(user, verb, resource, why)
+        self.namespace = namespace
+        self.name = name
+
+
 class AdmissionDenied(ApiserverError):
     """An admission plugin rejected the write, independently of the user.
 
@@ -104,12 +123,31 @@ class AdmissionDenied(ApiserverError):
         self.rule, self.resource, self.name, self.why, self.reason = rule, resource, name, why, reason
 
 
+class WebhookStatus(NamedTuple):
+    """The status with which a webhook rejects a request. `code` is of HTTP, and `details` is JSON."""
+
+    code: int = 0
+    reason: str = ""
+    details: str = ""
+
+
+class WebhookDenied(AdmissionDenied):
+    """An admission webhook rejected the write."""
+
+    def __init__(self, rule: str, resource: str, name: str, why: str, webhook_name: str, status: WebhookStatus) -> None:
+        super().__init__(rule, resource, name, why, status.reason)
+        self.webhook_name = webhook_name
+        self.status = status
+
+
 class WebhookUnavailable(ApiserverError):
     """A webhook on which the request depends does not answer, or not as it must."""
 
-    def __init__(self, webhook: str, resource: str, name: str, why: str) -> None:
+    def __init__(self, webhook: str, resource: str, name: str, why: str, webhook_name: str, url: str) -> None:
         super().__init__(f"{resource} {name!r} depends on {webhook}, which fails: {why}")
         self.webhook, self.resource, self.name, self.why = webhook, resource, name, why
+        self.webhook_name = webhook_name
+        self.url = url
 
 
 class ConversionFailed(ApiserverError):
@@ -157,11 +195,31 @@ class FailedPrecondition(ApiserverError):
     """The state of the object or of the cluster does not allow the request."""
 
 
+class DecisionFinal(FailedPrecondition):
+    """The approval or denial of a request for a certificate cannot be changed."""
+
+    resource = "certificatesigningrequests.certificates.k8s.io"
+
+    def __init__(self, name: str, why: str) -> None:
+        super().__init__(why)
+        self.name = name
+
+
+class NamespaceProtected(FailedPrecondition):
+    """The cluster needs the namespace."""
+
+    def __init__(self, namespace: str) -> None:
+        super().__init__(f"namespace {namespace!r} is protected and cannot be deleted")
+        self.namespace = namespace
+
+
 class NamespaceTerminating(ApiserverError):
     """Objects cannot be created in a namespace that is being deleted."""
 
-    def __init__(self, namespace: str) -> None:
+    def __init__(self, namespace: str, resource: str, name: str) -> None:
         super().__init__(f"namespace {namespace!r} is being deleted: no new objects can be created in it")
+        self.resource = resource
+        self.name = name
         self.namespace = namespace
 
 

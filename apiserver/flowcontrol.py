@@ -24,6 +24,8 @@ ACCOUNTS, SYSTEM_ACCOUNTS = "system:serviceaccounts", "system:serviceaccounts:ku
 CONTROL_PLANE = frozenset({"system:kube-controller-manager", "system:kube-scheduler"})
 WAIT_MAX_S = 15.0
 RETRY_S = 1.0
+# A program that watches every kind starts all its watches at once.
+QUEUED_WATCHES_MAX = 2_500
 
 
 @dataclass(frozen=True)
@@ -112,7 +114,7 @@ class _LevelQueue:
         # The next flow comes first. A flow that gets a seat moves to the end.
         self._flows: OrderedDict[str, deque[_QueuedRequest]] = OrderedDict()
 
-    async def acquire(self, flow: str, width: int, monotonic: Callable[[], float]) -> int:
+    async def acquire(self, flow: str, width: int, monotonic: Callable[[], float], *, is_watch: bool) -> int:
         """Take seats, waiting if necessary; return their number.
 
         Raises:
@@ -123,7 +125,7 @@ class _LevelQueue:
             self._take(flow, width)
             return width
         queue = self._flows.setdefault(flow, deque())
-        if len(queue) >= self._level.queue_max:
+        if len(queue) >= (QUEUED_WATCHES_MAX if is_watch else self._level.queue_max):
             self._metrics.rejected.labels(self._level.name, "queue-full").inc()
             raise errors.Overloaded(self._level.name, RETRY_S)
         request = _QueuedRequest(width, asyncio.get_running_loop().create_future())
@@ -228,7 +230,7 @@ class FlowController:
         if name == EXEMPT:
             return lambda: None
         level = self._levels[name]
-        taken = await level.acquire(flow, max(1, width), self._monotonic)
+        taken = await level.acquire(flow, max(1, width), self._monotonic, is_watch=attributes.verb == "watch")
         return lambda: level.release(flow, taken)
 
     @contextlib.asynccontextmanager

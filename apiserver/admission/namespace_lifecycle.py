@@ -27,7 +27,7 @@ class NamespaceLifecycle(AdmissionPlugin):
     async def admit(self, write: WriteAttributes) -> None:
         is_namespace = write.kind.qualified_plural == "namespaces"
         if is_namespace and write.operation == DELETE and write.obj.metadata.name in PROTECTED:
-            raise errors.FailedPrecondition(f"namespace {write.obj.metadata.name!r} is protected and cannot be deleted")
+            raise errors.NamespaceProtected(write.obj.metadata.name)
         if not write.kind.namespaced or write.operation != CREATE:
             return
         name = write.obj.metadata.namespace
@@ -35,7 +35,7 @@ class NamespaceLifecycle(AdmissionPlugin):
         if phase is None:
             raise errors.ObjectNotFound("namespaces", name)
         if phase == "Terminating":
-            raise errors.NamespaceTerminating(name)
+            raise errors.NamespaceTerminating(name, write.kind.qualified_plural, write.obj.metadata.name)
 
     async def _phase(self, name: str) -> str | None:
         entry = self._namespaces.get(self._prefix + name)

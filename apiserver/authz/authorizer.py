@@ -37,7 +37,14 @@ class Authorizer:
             why = f"no rule allows it {attributes.where}"
             if user.node is not None:
                 why = f"no rule allows it, and no pod of node {user.node!r} needs it"
-            raise errors.Forbidden(user.name, attributes.verb, attributes.qualified, why)
+            raise errors.NoPermission(
+                user.name,
+                attributes.verb,
+                attributes.qualified,
+                why,
+                namespace=attributes.namespace,
+                name=attributes.name,
+            )
         return reason
 
     def rules_for(self, user: User, namespace: str) -> tuple[RbacRule, ...]:

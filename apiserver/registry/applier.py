@@ -94,7 +94,8 @@ class ObjectApplier:
                     raise
             request.may_create()
             try:
-                return await self._creator.create_named(request.user, application.new(), options, application.record)
+                made = await self._creator.create_named(request.user, application.new(), options, application.record)
+                return replace(made, is_created=True)
             except errors.ObjectExists:
                 continue
         raise errors.Conflict(steps.resource, request.name, "other clients keep creating and deleting it")

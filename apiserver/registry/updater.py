@@ -15,7 +15,7 @@ from apiserver import errors
 from apiserver.admission.plugin import STATUS, UPDATE, WriteAttributes, WriteGuard
 from apiserver.apply import managers
 from apiserver.authn.user import User
-from apiserver.registry import finalization, system_fields
+from apiserver.registry import finalization, system_fields, update_rules
 from apiserver.registry.field_tracker import Recorder, settle_entries
 from apiserver.registry.status_field import copy_status
 from apiserver.registry.system_fields import copy_of
@@ -99,6 +99,10 @@ class ObjectUpdater:
     ) -> WriteResult:
         """Modify the object with the name of `obj`, and with its uid and resource version where `obj` has them."""
         metadata = obj.metadata
+        if options.require_version and not metadata.resource_version and update_rules.needs_version(self._steps.kind):
+            await self._steps.reader.get(metadata.namespace, metadata.name)
+            missing = FieldViolation("metadata.resourceVersion", "must be specified for an update")
+            self._steps.raise_if_invalid(obj, [missing])
         return await self.modify(
             user,
             metadata.namespace,

@@ -66,12 +66,14 @@ class WriteResult:
         revision: revision of the write; for a dry run, of the object before it.
         warnings: warnings for the client.
         data: the bytes that were stored, where they are at hand.
+        is_created: an update or apply has created the object.
     """
 
     obj: ApiObject
     revision: int
     warnings: list[str] = field(default_factory=list)
     data: bytes = b""
+    is_created: bool = False
 
     def response(self) -> bytes:
         """Return the object's bytes as clients get them: with its resource version, unless it has none."""
@@ -93,6 +95,7 @@ class WriteSteps:
         self.deps = deps
         self.admit = deps.admission.admit
         self.tracker = FieldTracker(kind, self.now, shares_specs=strategy.shares_specs)
+        self._has_plain_finalizers = meta.allows_plain_finalizers(kind)
         self._completed = SpecCache[Any]()
 
     def now(self) -> Timestamp:
@@ -136,7 +139,12 @@ class WriteSteps:
 
     def validate(self, obj: ApiObject) -> list[FieldViolation]:
         """Return the violations of the rules for metadata and for the kind."""
-        found = meta.validate(obj.metadata, namespaced=self.kind.namespaced, name_rule=self.strategy.validate_name)
+        found = meta.validate(
+            obj.metadata,
+            namespaced=self.kind.namespaced,
+            name_rule=self.strategy.validate_name,
+            has_plain_finalizers=self._has_plain_finalizers,
+        )
         return found + self.strategy.validate(obj)
 
     def raise_if_invalid(self, obj: ApiObject, violations: list[FieldViolation]) -> None:

@@ -116,7 +116,7 @@ class ApiMethod:
             return common
         identity = identity_of(request)
         namespace, name, node = getattr(identity, "namespace", ""), getattr(identity, "name", ""), ""
-        subresource = (request.subresource if "subresource" in fields else "") or common.subresource
+        subresource = common.subresource or (request.subresource if "subresource" in fields else "")
         if common.verb in _SELECTING and "field_selector" in fields:
             name = name or _exact(request.field_selector, "metadata.name")
             if self._qualified in _SELECTED_BY_NODE:

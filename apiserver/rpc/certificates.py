@@ -12,13 +12,15 @@ from steersman.certificates.v1.certificate_signing_request_pb2 import (
     CertificateSigningRequestWriteRequest,
 )
 from steersman.clock import Clock, to_timestamp
-from steersman.rules.validation.certificates import DECISIONS
+from steersman.rules.validation import names
+from steersman.rules.validation.certificates import DECISIONS, conditions
 
 from apiserver import errors
 from apiserver.admission.certificates import check_signer
 from apiserver.authn.user import User
 from apiserver.authz.authorizer import Authorizer
 from apiserver.registry.registry import Registry
+from apiserver.registry.system_fields import copy_maps, copy_of
 from apiserver.registry.updater import INTERNAL_UPDATE
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.pipeline import RequestPipeline
@@ -72,36 +74,43 @@ def with_decision(
     requested: CertificateSigningRequest,
     now: Timestamp,
 ) -> CertificateSigningRequest:
-    """Add the approval or denial in `requested` to a stored request, and return that.
+    """Give a stored request the conditions of `requested`, and return it.
 
     Raises:
         Forbidden: the user may not decide for its signer.
-        BadRequest: a condition is not a decision.
         FailedPrecondition: it is decided otherwise already.
+        InvalidObject: conditions, labels or annotations are invalid.
     """
     check_signer(authorizer, user, "approve", obj.spec.signer_name)
-    before = {condition.type: condition for condition in obj.status.conditions}
-    for index, condition in enumerate(requested.status.conditions):
-        if condition.type not in DECISIONS:
-            if condition.type not in before:
-                why = f"{condition.type!r} is not one of {', '.join(DECISIONS)}"
-                raise errors.BadRequest(f"object.status.conditions[{index}].type", why)
+    old = copy_of(obj)
+    wanted = {condition.type for condition in requested.status.conditions}
+    before = {condition.type: condition for condition in old.status.conditions}
+    for name in before.keys() & DECISIONS:
+        if wanted.intersection(DECISIONS) - {name}:
+            raise errors.DecisionFinal(obj.metadata.name, f"request {obj.metadata.name!r} is already {name.lower()}")
+        if name not in wanted:
+            raise errors.DecisionFinal(obj.metadata.name, f"{name} cannot be removed")
+    del obj.status.conditions[:]
+    # Clients may send a name and a decision alone, which must not remove anything.
+    if requested.metadata.HasField("creation_timestamp"):
+        copy_maps(obj.metadata, requested.metadata, ("labels", "annotations"))
+    else:
+        obj.status.conditions.extend(each for each in old.status.conditions if each.type not in wanted)
+    decided: set[str] = set()
+    for condition in requested.status.conditions:
+        if condition.type in decided:
             continue
-        if condition.status != "True":
-            raise errors.BadRequest(f"object.status.conditions[{index}].status", "must be 'True'")
-        if condition.type in before:
-            continue
-        other = next((each for each in DECISIONS if each in before), None)
-        if other is not None:
-            raise errors.FailedPrecondition(f"request {obj.metadata.name!r} is already {other.lower()}")
+        decided |= {condition.type}.intersection(DECISIONS)
         made = obj.status.conditions.add()
         made.CopyFrom(condition)
-        for stamp in (made.last_update_time, made.last_transition_time):
-            if not stamp.seconds:
-                stamp.CopyFrom(now)
-        before[condition.type] = made
-    kept = {condition.type for condition in requested.status.conditions}
-    for name in DECISIONS:
-        if name in before and name not in kept:
-            raise errors.FailedPrecondition(f"{name} cannot be removed")
+        known = before.get(made.type)
+        if not made.last_transition_time.seconds:
+            is_same = known is not None and known.status == made.status
+            made.last_transition_time.CopyFrom(before[made.type].last_transition_time if is_same else now)
+        if not made.last_update_time.seconds:
+            made.last_update_time.CopyFrom(now)
+    found = conditions(obj, old) + names.labels("metadata.labels", obj.metadata.labels)
+    found += names.annotation_map("metadata.annotations", obj.metadata.annotations)
+    if found:
+        raise errors.InvalidObject(errors.DecisionFinal.resource, obj.metadata.name, found)
     return obj

@@ -70,6 +70,36 @@ def _object(reason: str) -> Callable[[Any], list[Message]]:
     return lambda e: [_info(reason, resource=e.resource, name=e.name)]
 
 
+def _why_start(error: errors.AdmissionDenied | errors.WebhookUnavailable) -> int:
+    """Return the index of the cause in the message. Trailers have no room for a copy of it."""
+    return len(str(error)) - len(error.why)
+
+
+def _denial(error: errors.AdmissionDenied) -> list[Message]:
+    facts = {"rule": error.rule, "resource": error.resource, "name": error.name, "why_start": _why_start(error)}
+    if error.reason:
+        facts["reason"] = error.reason
+    if not isinstance(error, errors.WebhookDenied):
+        return [_info("REFUSED", **facts)]
+    info = _info("REFUSED", **facts, webhook_name=error.webhook_name, code=error.status.code)
+    if 0 < len(error.status.details) <= MESSAGE_BYTES_MAX:
+        info.MergeFrom(error_details_pb2.ErrorInfo(metadata={"details": error.status.details}))
+    return [info]
+
+
+def _webhook_failure(error: errors.WebhookUnavailable) -> list[Message]:
+    call = {"webhook_name": error.webhook_name, "url": error.url, "why_start": _why_start(error)}
+    return [_info("WEBHOOK_FAILED", webhook=error.webhook, resource=error.resource, name=error.name, **call)]
+
+
+def _quota(error: errors.QuotaExceeded) -> list[Message]:
+    amounts = {
+        column: ",".join(f"{name}={row[index]}" for name, row in sorted(error.facts.items()))
+        for index, column in enumerate(("requested", "used", "limited"))
+    }
+    return [_info("QUOTA_EXCEEDED", resource=error.resource, name=error.name, quota=error.quota, **amounts)]
+
+
 def _retry(seconds: float) -> Message:
     info = error_details_pb2.RetryInfo()
     info.retry_delay.FromNanoseconds(int(seconds * 1e9))
@@ -90,6 +120,10 @@ STATUSES: dict[type[Exception], tuple[grpc.StatusCode, Callable[[Any], list[Mess
         Code.OUT_OF_RANGE,
         lambda e: [_info("REVISION_COMPACTED", revision=e.revision, oldest=e.oldest)],
     ),
+    errors.RevisionTooLarge: (
+        Code.OUT_OF_RANGE,
+        lambda e: [_info("REVISION_TOO_LARGE", revision=e.revision, current=e.current), _retry(1)],
+    ),
     Compacted: (Code.OUT_OF_RANGE, lambda e: [_info("REVISION_COMPACTED", oldest=e.oldest)]),
     errors.SlowWatcher: (Code.RESOURCE_EXHAUSTED, lambda e: [_info("SLOW_WATCHER", limit=e.limit)]),
     errors.Unauthenticated: (Code.UNAUTHENTICATED, lambda e: [_info("UNAUTHENTICATED")]),
@@ -97,26 +131,19 @@ STATUSES: dict[type[Exception], tuple[grpc.StatusCode, Callable[[Any], list[Mess
         Code.PERMISSION_DENIED,
         lambda e: [_info("FORBIDDEN", user=e.user, verb=e.verb, resource=e.resource)],
     ),
-    errors.AdmissionDenied: (
+    errors.NoPermission: (
         Code.PERMISSION_DENIED,
         lambda e: [
-            _info(
-                "REFUSED", rule=e.rule, resource=e.resource, name=e.name, **({"reason": e.reason} if e.reason else {})
-            )
+            _info("FORBIDDEN", user=e.user, verb=e.verb, resource=e.resource, namespace=e.namespace, name=e.name)
         ],
     ),
-    errors.WebhookUnavailable: (
-        Code.FAILED_PRECONDITION,
-        lambda e: [_info("WEBHOOK_FAILED", webhook=e.webhook, resource=e.resource, name=e.name)],
-    ),
+    errors.AdmissionDenied: (Code.PERMISSION_DENIED, _denial),
+    errors.WebhookUnavailable: (Code.FAILED_PRECONDITION, _webhook_failure),
     errors.ConversionFailed: (
         Code.FAILED_PRECONDITION,
         lambda e: [_info("CONVERSION_FAILED", resource=e.resource, version=e.version, wanted=e.wanted)],
     ),
-    errors.QuotaExceeded: (
-        Code.RESOURCE_EXHAUSTED,
-        lambda e: [_info("QUOTA_EXCEEDED", resource=e.resource, name=e.name, quota=e.quota)],
-    ),
+    errors.QuotaExceeded: (Code.RESOURCE_EXHAUSTED, _quota),
     errors.Overloaded: (
         Code.RESOURCE_EXHAUSTED,
         lambda e: [_info("TOO_BUSY", priority_level=e.level), _retry(e.retry_s)],
@@ -126,9 +153,14 @@ STATUSES: dict[type[Exception], tuple[grpc.StatusCode, Callable[[Any], list[Mess
         lambda e: [_info("TOO_MANY_STREAMS", user=e.user, limit=e.limit)],
     ),
     errors.FailedPrecondition: (Code.FAILED_PRECONDITION, lambda e: [_info("NOT_POSSIBLE")]),
+    errors.DecisionFinal: (
+        Code.FAILED_PRECONDITION,
+        lambda e: [_info("NOT_POSSIBLE", resource=e.resource, name=e.name, field="status.conditions")],
+    ),
+    errors.NamespaceProtected: (Code.FAILED_PRECONDITION, lambda e: [_info("NOT_POSSIBLE", protected=e.namespace)]),
     errors.NamespaceTerminating: (
         Code.FAILED_PRECONDITION,
-        lambda e: [_info(NAMESPACE_TERMINATING, namespace=e.namespace)],
+        lambda e: [_info(NAMESPACE_TERMINATING, namespace=e.namespace, resource=e.resource, name=e.name)],
     ),
     errors.NodeFull: (
         Code.FAILED_PRECONDITION,

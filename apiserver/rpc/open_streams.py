@@ -23,10 +23,9 @@ from apiserver.rpc.errors import status_of
 
 log = structlog.get_logger(__name__)
 
-# Streams of one user from one address. Each watch makes every write a little slower.
-USER_MAX = 250
-# A node watches each Secret and ConfigMap of its pods.
-NODE_MAX = 2_500
+# Streams of one user from one address. Each watch makes every write a little slower. Programs such as Argo CD
+# watch every kind, and all replicas of one have the address of the addon kube-api.
+USER_MAX = 2_500
 CREDENTIALS_S = 60.0
 # Roles often change several at a time. One check then covers them all.
 PAUSE_S = 1.0
@@ -72,9 +71,8 @@ class OpenStreams:
             TooManyStreams: the user has reached the limit.
         """
         source = (user.name, str(context.peer()).rpartition(":")[0])
-        limit = USER_MAX if user.node is None else NODE_MAX
-        if self._count[source] >= limit and MASTERS not in user.groups:
-            raise errors.TooManyStreams(user.name, limit)
+        if self._count[source] >= USER_MAX and MASTERS not in user.groups:
+            raise errors.TooManyStreams(user.name, USER_MAX)
         stream = OpenStream(context, attributes)
         self._open[stream] = None
         self._count[source] += 1

@@ -50,7 +50,7 @@ class Patcher:
             fields = manifest.of_message(request.object)
         except (ValueError, RecursionError) as error:
             raise errors.BadRequest("object", f"a field has a value that JSON cannot hold: {error}") from error
-        may_create = partial(self._authorize_create, user, metadata.namespace)
+        may_create = partial(self.authorize_create, user, metadata.namespace)
         return await self._registry.apply(
             ApplyRequest(user, metadata.namespace, metadata.name, fields, request.options, "", may_create, adopts=True)
         )
@@ -127,14 +127,15 @@ class Patcher:
                 raise errors.BadRequest("manifest", f"metadata.{name} is {given!r}, but the request has {requested!r}")
         if scale is not None:
             document = _replicas_of(document, scale.spec)
-        may_create = partial(self._authorize_create, user, request.namespace)
+        may_create = partial(self.authorize_create, user, request.namespace)
         return await self._registry.apply(
             ApplyRequest(
                 user, request.namespace, request.name, document, request.options, request.subresource, may_create
             )
         )
 
-    def _authorize_create(self, user: User, namespace: str) -> None:
+    def authorize_create(self, user: User, namespace: str) -> None:
+        """Raise `Forbidden` unless the user may create objects of the kind."""
         kind = self._registry.kind
         self._pipeline.authorizer.authorize(user, Attributes("create", kind.plural, kind.group, namespace=namespace))
 

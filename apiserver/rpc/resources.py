@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterable
 from contextlib import closing
+from dataclasses import replace
 from typing import Any
 
 import grpc
 from grpcwire.server.method import Batch
-from steersman.errors import WARNING_KEY
+from steersman.errors import CREATED_KEY, SCALE_KEY, WARNING_KEY
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.requests_pb2 import (
     DeleteCollectionRequest,
@@ -26,6 +27,7 @@ from apiserver import errors
 from apiserver.authn.user import User
 from apiserver.authz.attributes import Attributes
 from apiserver.flowcontrol import is_control_plane
+from apiserver.registry import update_rules
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import WriteResult
 from apiserver.rpc.context import HandlerContext
@@ -33,7 +35,7 @@ from apiserver.rpc.continuation import Continuation, decode, encode
 from apiserver.rpc.errors import shortened, status_of
 from apiserver.rpc.patches import Patcher
 from apiserver.rpc.pipeline import RequestPipeline
-from apiserver.rpc.scale import ScaleHandlers, fields_of
+from apiserver.rpc.scale import ScaleHandlers, fields_of, scale_of
 from apiserver.storage.interface import Compacted, Stored
 from apiserver.watchcache import encoding
 from apiserver.watchcache.cache import watch_messages
@@ -50,6 +52,13 @@ PAGE_BYTES_MAX = 4 * 1024 * 1024 - 4096
 ITEM_BYTES_ADDED = 64
 READ_PAGE = 500
 ENCODED_AT_ONCE = 500
+# Besides the status, these subresources have the form of their object.
+_WHOLE_SUBRESOURCES = {
+    "approval": "certificatesigningrequests.certificates.k8s.io",
+    "ephemeralcontainers": "pods",
+    "resize": "pods",
+}
+SCALE_BYTES_MAX = 2048
 
 
 def _field(tag: bytes, data: bytes) -> bytes:
@@ -108,8 +117,17 @@ class ResourceHandlers:
 
     async def get(self, user: User, request: GetRequest, context: HandlerContext) -> bytes:
         """Get."""
+        if request.subresource and not self._shows_object(request.subresource):
+            raise errors.BadRequest(
+                "subresource", f"{request.subresource!r} does not show whole {self._registry.resource}"
+            )
         stored = await self._registry.read(request.namespace, request.name)
         return encoding.with_resource_version(stored.value, stored.revision)
+
+    def _shows_object(self, subresource: str) -> bool:
+        if subresource == "status":
+            return self._registry.kind.has_status
+        return _WHOLE_SUBRESOURCES.get(subresource) == self._registry.resource
 
     async def read_list(self, user: User, request: ListRequest, context: HandlerContext) -> bytes:
         """List."""
@@ -128,6 +146,9 @@ class ResourceHandlers:
             if cached is not None:
                 return await self._page_of(*cached, request)
         items, metadata = await self._select(selector, request, oldest)
+        least = 0 if request.continue_token else _revision(request.resource_version) or 0
+        if least > int(metadata.resource_version):
+            raise errors.RevisionTooLarge(least, int(metadata.resource_version))
         parts = [_field(_METADATA_TAG, metadata.SerializeToString())]
         parts += [_field(_ITEM_TAG, encoding.with_resource_version(item.value, item.revision)) for item in items]
         return b"".join(parts)
@@ -209,7 +230,7 @@ class ResourceHandlers:
         if not revision:
             raise errors.BadRequest("resource_version", "required with is_exact")
         if revision > cache.revision and not await cache.wait_for_revision(revision):
-            raise errors.RevisionCompacted(revision, cache.revision)
+            raise errors.RevisionTooLarge(revision, cache.revision)
         return revision
 
     async def _oldest_revision(self, user: User, verb: str, selector: WatchSelector) -> int:
@@ -295,7 +316,25 @@ class ResourceHandlers:
 
     async def update(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Update."""
-        return self._respond(await self._registry.update(user, request.object, request.options), context)
+        try:
+            written = await self._registry.update(user, request.object, request.options)
+        except errors.ObjectNotFound:
+            if not request.options.allow_missing or not update_rules.is_created_by_update(self._registry.kind):
+                raise
+            metadata = request.object.metadata
+            if metadata.uid:
+                raise errors.Conflict(
+                    self._registry.resource, metadata.name, f"no object has the uid {metadata.uid}"
+                ) from None
+            self._patcher.authorize_create(user, metadata.namespace)
+            metadata.ClearField("resource_version")
+            try:
+                written = replace(await self._registry.create(user, request.object, request.options), is_created=True)
+            except errors.ObjectExists:
+                raise errors.Conflict(
+                    self._registry.resource, metadata.name, "another client has just created it"
+                ) from None
+        return self._respond(written, context)
 
     async def update_status(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """UpdateStatus."""
@@ -307,7 +346,10 @@ class ResourceHandlers:
 
     async def patch(self, user: User, request: PatchRequest, context: HandlerContext) -> bytes:
         """Patch."""
-        return self._respond(await self._patcher.patch(user, request), context)
+        written = await self._patcher.patch(user, request)
+        fields = fields_of(self._registry) if request.subresource == "scale" else None
+        scale = scale_of(written.obj, written.revision, fields).SerializeToString() if fields is not None else b""
+        return self._respond(written, context, scale)
 
     async def delete(self, user: User, request: DeleteRequest, context: HandlerContext) -> bytes:
         """Delete."""
@@ -340,14 +382,16 @@ class ResourceHandlers:
                 return b"".join([_field(_METADATA_TAG, metadata.SerializeToString()), *parts])
 
     @staticmethod
-    def _respond(written: WriteResult, context: HandlerContext) -> bytes:
-        if written.warnings:
-            context.set_trailing_metadata(
-                tuple(
-                    (WARNING_KEY, shortened(warning, WARNING_BYTES_MAX).encode())
-                    for warning in written.warnings[:WARNINGS_MAX]
-                )
-            )
+    def _respond(written: WriteResult, context: HandlerContext, scale: bytes = b"") -> bytes:
+        if written.warnings or written.is_created or scale:
+            trailers: list[tuple[str, str | bytes]] = [
+                (WARNING_KEY, shortened(each, WARNING_BYTES_MAX).encode()) for each in written.warnings[:WARNINGS_MAX]
+            ]
+            if written.is_created:
+                trailers.append((CREATED_KEY, "true"))
+            if 0 < len(scale) <= SCALE_BYTES_MAX:
+                trailers.append((SCALE_KEY, scale))
+            context.set_trailing_metadata(tuple(trailers))
         return written.response()
 
 

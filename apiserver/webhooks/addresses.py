@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     ClientConfig = admission.WebhookClientConfig | apiextensions.WebhookClientConfig
 
 _PORT_FORWARD = "/steersman.nodeagent.v1.Streams/PortForward"
-_SERVICE_LABEL = "kubernetes.io/service-name"
+SERVICE_LABEL = "kubernetes.io/service-name"
 HTTPS_PORT = 443
 
 
@@ -97,7 +97,7 @@ class ServerFinder:
         if named is None:
             raise NoServer(f"{shown} has no port {port}")
         found = []
-        selector = WatchSelector(namespace=namespace, labels=of_map({_SERVICE_LABEL: name}))
+        selector = WatchSelector(namespace=namespace, labels=of_map({SERVICE_LABEL: name}))
         for _, each in self._slices.cache.select(selector):
             endpoints = EndpointSlice.FromString(each.data)
             ports = [one.port for one in endpoints.ports if one.name == named.name]

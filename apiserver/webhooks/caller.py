@@ -93,7 +93,7 @@ class WebhookCaller:
         except WebhookFailure:
             raise
         except TimeoutError:
-            raise WebhookFailure(f"it has not answered within {timeout_s:g} s") from None
+            raise WebhookFailure(f"it has not answered within {timeout_s:g} s (context deadline exceeded)") from None
         except ssl.SSLCertVerificationError as error:
             raise WebhookFailure(f"its certificate is rejected: {error.verify_message}") from error
         except OSError as error:

@@ -17,6 +17,9 @@ from google.protobuf.message import DecodeError
 NAMESPACE_TERMINATING = "NAMESPACE_TERMINATING"
 DETAILS_KEY = "grpc-status-details-bin"
 WARNING_KEY = "steersman-warning-bin"
+# Trailers: an update or apply has created its object; the encoded Scale after a patch of one.
+CREATED_KEY = "steersman-created"
+SCALE_KEY = "steersman-scale-bin"
 
 
 @dataclass(frozen=True)

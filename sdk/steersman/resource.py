@@ -327,14 +327,26 @@ class ResourceClient(Generic[M]):
         options = WriteOptions(field_manager=field_manager, dry_run=dry_run, declarative=declarative)
         return await self._write("Create", obj, options)
 
-    async def update(self, obj: M, *, field_manager: str = "", dry_run: bool = False, declarative: bool = False) -> M:
+    async def update(
+        self,
+        obj: M,
+        *,
+        field_manager: str = "",
+        dry_run: bool = False,
+        declarative: bool = False,
+        allow_missing: bool = False,
+    ) -> M:
         """Replace the object (but not its status). With `declarative`, the changes count as applied by the manager.
+
+        With `allow_missing`, a missing object is created if Kubernetes does so for its kind, as for Leases.
 
         Raises:
             Conflict: `metadata.resource_version` is set and is not the current one.
             NotFound: the object does not exist.
         """
-        options = WriteOptions(field_manager=field_manager, dry_run=dry_run, declarative=declarative)
+        options = WriteOptions(
+            field_manager=field_manager, dry_run=dry_run, declarative=declarative, allow_missing=allow_missing
+        )
         return await self._write("Update", obj, options)
 
     async def update_status(self, obj: M, *, field_manager: str = "", dry_run: bool = False) -> M:

@@ -105,4 +105,3 @@ async def test_a_webhook_behind_a_service(served: Served, api: Api, agent: NodeA
             await api.configmaps.create(config_map())
     with pytest.raises(errors.FailedPrecondition, match=r"webhook 'a\.example\.org'"):
         await api.configmaps.create(config_map(namespace="shop"))
-    await api.configmaps.create(config_map())

@@ -13,11 +13,13 @@ import pytest
 from steersman import errors
 from steersman.admission.v1 import ReviewRequest, ReviewResponse
 from steersman.client import Api
+from steersman.coordination.v1 import Lease
 from steersman.core.v1 import ConfigMap
+from steersman.discovery.v1 import EndpointSlice
 from steersman.server.grpc_server import GrpcServer
 
 from apiserver.admission.webhooks.client import METHOD
-from tests.apiserver.objects import config_map, namespace, pod
+from tests.apiserver.objects import config_map, namespace, pod, service
 from tests.support.apiserver.server import Served
 from tests.support.apiserver.webhooks import ADD_A, PACKAGE, configuration, enforce
 from tests.support.eventually import eventually
@@ -137,14 +139,31 @@ async def test_deletions_cannot_be_changed(served: Served, api: Api, tmp_path: P
 async def test_a_dead_webhook_blocks_only_what_does_not_repair_it(served: Served, api: Api) -> None:
     await api.namespaces.create(namespace("hooks"))
     await eventually(lambda: len(served.apiserver.registries["steersman.core.v1.Namespaces"].cache) >= 5)
+    hooks = service("gone", ports=(443,))
+    hooks.metadata.namespace = "hooks"
+    hooks.spec.selector["app"] = "hook"
+    await api.services.create(hooks)
+    await api.pods.create(pod("other", "hooks"))
     dead = {"service": {"namespace": "hooks", "name": "gone"}}
     everything = [{"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*/*", "*"]}]
     await enforce(served, api, configuration("Validating", dead, rules=everything))
-    with pytest.raises(errors.FailedPrecondition, match="Service hooks/gone does not exist") as caught:
+    with pytest.raises(errors.FailedPrecondition, match="Service hooks/gone has no pod") as caught:
         await api.configmaps.create(config_map())
     assert caught.value.reason == "WEBHOOK_FAILED"
-    for allowed in ("hooks", "kube-system"):
-        await api.configmaps.create(config_map(namespace=allowed))
+    lease = Lease(metadata={"name": "leader", "namespace": "kube-system"})
+    labels = {"kubernetes.io/service-name": "gone"}
+    endpoints = EndpointSlice(metadata={"name": "a", "namespace": "hooks", "labels": labels}, address_type="IPv4")
+    others = (config_map(namespace="hooks"), config_map(namespace="kube-system"), pod("p", "hooks"), pod(app="hook"))
+    for blocked in (*others, lease, endpoints):
+        with pytest.raises(errors.FailedPrecondition):
+            await api.resource(type(blocked)).create(blocked)
+    with pytest.raises(errors.FailedPrecondition):
+        await api.pods.patch("other", {"metadata": {"labels": {"app": "hook"}}}, namespace="hooks")
+    await api.pods.update_status(await api.pods.create(pod("own", "hooks", app="hook")))
+    await api.pods.delete("own", namespace="hooks")
+    controllers = served.as_user("system:kube-controller-manager")
+    await controllers.leases.create(lease)
+    await controllers.endpointslices.create(endpoints)
     await api.validatingwebhookconfigurations.delete("test")
     await eventually(lambda: not len(served.apiserver.registries[f"{PACKAGE}.ValidatingWebhookConfigurations"].cache))
     await api.configmaps.create(config_map())

@@ -16,7 +16,7 @@ from steersman.server.grpc_server import GrpcServer
 from steersman.server.pki import write_identity
 from steersman.server.tls import TLSFiles
 
-from apiserver.rpc.open_streams import USER_MAX
+from apiserver.rpc import open_streams
 from tests.apiserver import access
 from tests.apiserver.objects import pod
 from tests.support.apiserver.credentials import becomes_allowed
@@ -119,16 +119,17 @@ async def test_a_shell_after_its_permission_was_revoked(served: Served, api: Api
     await eventually(lambda: shell == ["exec"])
 
 
-async def test_one_user_opens_watches_without_end(served: Served, api: Api) -> None:
+async def test_one_user_opens_watches_without_end(served: Served, api: Api, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(open_streams, "USER_MAX", 20)
     await api.clusterroles.create(access.cluster_role("reader", "list watch get", "configmaps"))
     for user in ("ann", "bob"):
         await api.clusterrolebindings.create(access.cluster_binding(user, "reader", user=user))
         await becomes_allowed(served.as_user(user), "watch", "configmaps")
     ann = served.as_user("ann")
-    watches = [ann.configmaps.watch() for _ in range(USER_MAX)]
+    watches = [ann.configmaps.watch() for _ in range(20)]
     for watch in watches:
         assert (await anext(watch)).initial_state_end
-    with pytest.raises(errors.Exhausted, match=f"{USER_MAX} open streams"):
+    with pytest.raises(errors.Exhausted, match="20 open streams"):
         await anext(ann.configmaps.watch())
     assert (await anext(served.as_user("bob").configmaps.watch())).initial_state_end
     await watches.pop().aclose()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
@@ -9,7 +10,7 @@ from typing import NamedTuple
 import grpc
 from steersman import errors
 
-from addons.kube_api.encoding import wire
+from addons.kube_api.encoding import phrases, wire
 from addons.kube_api.encoding.json_form import Document
 
 _Code = grpc.StatusCode
@@ -32,16 +33,13 @@ _BY_REASON = {
     "INVALID": (422, "Invalid"),
     "QUOTA_EXCEEDED": (403, "Forbidden"),
     errors.NAMESPACE_TERMINATING: (403, "Forbidden"),
+    "REVISION_TOO_LARGE": (504, "Timeout"),
     "NODE_FULL": (409, "Conflict"),
     **dict.fromkeys(("WEBHOOK_FAILED", "CONVERSION_FAILED", "RANGE_EXHAUSTED", "STORAGE_FULL"), _INTERNAL),
 }
 # Operators search messages for this phrase of Kubernetes to tell a stale write from other conflicts.
 _STALE = "the object has been modified; please apply your changes to the latest version and try again"
-_CAUSES = {
-    "required": "FieldValueRequired",
-    "not one of": "FieldValueNotSupported",
-    "duplicate": "FieldValueDuplicate",
-}
+_OF_POLICIES = {"Unauthorized": 401, "Forbidden": 403, "Invalid": 422, "RequestEntityTooLarge": 413}
 
 
 class Cause(NamedTuple):
@@ -68,7 +66,7 @@ class Status:
 
     @property
     def _outcome(self) -> str:
-        return "Failure" if self.reason else "Success"
+        return "Failure" if self.code >= 400 else "Success"
 
     def as_document(self) -> Document:
         """Return the JSON form."""
@@ -134,11 +132,19 @@ def of_error(error: errors.ApiError, kind: str = "") -> Status:
     if error.facts.get("field") == "patch" and "cannot be applied" in error.message:
         # As after a failed `test`, on which operators read the object again.
         code, reason = _BY_REASON["INVALID"]
-    retry_after_s = max(1, round(error.retry_after_s)) if error.retry_after_s and code in (429, 503) else 0
-    status = Status(code, reason, error.message, causes=_causes(error), retry_after_s=retry_after_s)
-    resource, name = error.facts.get("resource", ""), error.facts.get("name", "")
-    if not resource or error.reason == "FIELDS_OWNED":
+    retry_after_s = max(1, round(error.retry_after_s)) if error.retry_after_s and code in (429, 503, 504) else 0
+    status = Status(code, reason, phrases.of_error(error), causes=_causes(error), retry_after_s=retry_after_s)
+    if error.reason in ("FIELDS_OWNED", "WEBHOOK_FAILED"):
         return status
+    facts = error.facts
+    if "webhook_name" in facts:
+        return _of_denial(error, status.message)
+    if "protected" in facts:
+        return replace(status, code=403, reason="Forbidden", name=facts["protected"], kind="namespaces")
+    resource = phrases.resource_of(error)
+    if not resource:
+        return status
+    name = facts.get("name", "")
     plural, _, group = resource.partition(".")
     status = replace(status, name=name, group=group, kind=plural)
     match error.reason:
@@ -149,11 +155,37 @@ def of_error(error: errors.ApiError, kind: str = "") -> Status:
         case "CONFLICT":
             cause = _STALE if "resource version" in error.message else error.message
             return replace(status, message=f'Operation cannot be fulfilled on {resource} "{name}": {cause}')
+        case "REFUSED" if facts.get("reason") in _OF_POLICIES:
+            causes = [Cause("", status.message.partition(" is forbidden: ")[2])]
+            return replace(status, code=_OF_POLICIES[facts["reason"]], reason=facts["reason"], causes=causes)
         case "INVALID":
-            violations = "; ".join(map(_in_words, error.violations))
-            qualified = f"{kind}.{group}" if group else kind
-            return replace(status, kind=kind, message=f'{qualified} "{name}" is invalid: {violations}')
+            return of_violations(kind, group, name, error.violations)
+        case "NOT_POSSIBLE" if "field" in facts:
+            return of_violations(kind, group, name, [errors.FieldViolation(facts["field"], error.message)])
     return status
+
+
+def of_violations(kind: str, group: str, name: str, violations: Sequence[errors.FieldViolation]) -> Status:
+    """Return the status for an invalid object."""
+    qualified = f"{kind}.{group}" if group else kind
+    causes = [Cause(*phrases.of_violation(qualified, each)) for each in violations]
+    listed = ", ".join(f"{each.field}: {each.message}" if each.field else each.message for each in causes)
+    message = f'{qualified} "{name}" is invalid: ' + (f"[{listed}]" if len(causes) > 1 else listed)
+    return Status(422, "Invalid", message, name, group, kind, causes=causes)
+
+
+def _of_denial(error: errors.ApiError, message: str) -> Status:
+    """Return the status that a webhook has chosen. Its details can have any form."""
+    details = json.loads(error.facts.get("details", "{}"))
+    listed = details.get("causes")
+    causes = [
+        Cause(*(str(each.get(name) or "") for name in Cause._fields))
+        for each in (listed if isinstance(listed, list) else ())
+        if isinstance(each, dict)
+    ]
+    name, group, kind = (str(details.get(key) or "") for key in ("name", "group", "kind"))
+    code = max(400, int(error.facts["code"]))
+    return Status(code, error.facts.get("reason", ""), message, name, group, kind, causes=causes)
 
 
 def _causes(error: errors.ApiError) -> list[Cause]:
@@ -162,20 +194,13 @@ def _causes(error: errors.ApiError) -> list[Cause]:
             return [Cause("NamespaceTerminating", error.message, "metadata.namespace")]
         case "DISRUPTION_BUDGET":
             return [Cause("DisruptionBudget", error.message)]
+        case "REVISION_TOO_LARGE":
+            return [Cause("ResourceVersionTooLarge", "Too large resource version")]
+        case "WEBHOOK_FAILED":
+            return [Cause("", error.message)]
         case "FIELDS_OWNED":
             owned = ((manager, field) for manager, fields in error.facts.items() for field in fields.split(", "))
             return [
                 Cause("FieldManagerConflict", f'conflict with "{manager}"', f".{field}") for manager, field in owned
             ]
-        case "INVALID":
-            return [Cause(_type_of(each.description), each.description, each.field) for each in error.violations]
     return []
-
-
-def _in_words(violation: errors.FieldViolation) -> str:
-    is_unknown = violation.description.startswith("unknown field")
-    return f'strict decoding error: unknown field "{violation.field}"' if is_unknown else str(violation)
-
-
-def _type_of(violation: str) -> str:
-    return next((name for phrase, name in _CAUSES.items() if phrase in violation), "FieldValueInvalid")

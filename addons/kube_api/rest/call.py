@@ -65,6 +65,7 @@ class Call:
         kind: the names of the target's resource.
         query: its parameters.
         body: its body, once it is read.
+        trailers: the trailers of its calls.
     """
 
     def __init__(self, request: web.BaseRequest, target: Target, caller: Caller) -> None:
@@ -73,6 +74,7 @@ class Call:
         self.kind = target.resource.kind
         self.query = request.query
         self.body = b""
+        self.trailers: dict[str, str | bytes] = {}
         self._caller = caller
         self._warnings: list[str] = []
 
@@ -108,6 +110,8 @@ class Call:
             dry_run=bool(self.dry_run),
             force=self.flag("force"),
             field_validation=validation.upper(),
+            allow_missing=True,
+            require_version=True,
         )
 
     def decode(self, message: type[M], kind: str = "") -> M:
@@ -149,6 +153,7 @@ class Call:
         except grpc.aio.AioRpcError as error:
             raise errors.from_rpc(error) from None
         for key, value in await call.trailing_metadata():
+            self.trailers[key] = value
             if key == errors.WARNING_KEY:
                 self._warnings.append(value.decode(errors="replace") if isinstance(value, bytes) else value)
         return response

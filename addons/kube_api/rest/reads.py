@@ -44,7 +44,8 @@ def split_list(encoded: bytes) -> tuple[list[bytes], ListMeta]:
 async def get(call: Call) -> web.StreamResponse:
     """Return an object."""
     form = call.representation()
-    return call.respond(form, await call.rpc("Get", GetRequest(namespace=call.target.namespace, name=call.target.name)))
+    request = GetRequest(namespace=call.target.namespace, name=call.target.name, subresource=call.target.subresource)
+    return call.respond(form, await call.rpc("Get", request))
 
 
 async def read_list(call: Call) -> web.StreamResponse:

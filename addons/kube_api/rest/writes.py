@@ -30,13 +30,6 @@ _PATCHES = {
 }
 _SCALES = ObjectType("autoscaling/v1", "Scale", Scale)
 _TOKENS = ObjectType("authentication.k8s.io/v1", "TokenRequest", TokenRequest)
-_RBAC = (
-    f"{name}.rbac.authorization.k8s.io" for name in ("roles", "rolebindings", "clusterroles", "clusterrolebindings")
-)
-# In Kubernetes, a PUT creates these.
-_CREATED_BY_UPDATE = frozenset(
-    {"endpoints", "events", "events.events.k8s.io", "leases.coordination.k8s.io", "limitranges", "services", *_RBAC}
-)
 # Kubernetes answers the deletion of these with the object, and of others with a Status. Typed clients expect that.
 _RETURNED_WHEN_DELETED = frozenset(
     {
@@ -76,12 +69,12 @@ async def update(call: Call) -> web.StreamResponse:
     form, subresource = call.representation(), call.target.subresource
     request = _write_request(call, _decode(call))
     rpc = call.target.resource.subresources[subresource].rpc if subresource else "Update"
-    try:
-        return call.respond(form, await call.rpc(rpc, request))
-    except errors.NotFound:
-        if subresource or call.kind.qualified_plural not in _CREATED_BY_UPDATE:
-            raise
-    return call.respond(form, await call.rpc("Create", request), 201)
+    written = await call.rpc(rpc, request)
+    return call.respond(form, written, _code_of_write(call))
+
+
+def _code_of_write(call: Call) -> int:
+    return 201 if errors.CREATED_KEY in call.trailers else 200
 
 
 async def get_scale(call: Call) -> web.StreamResponse:
@@ -115,9 +108,10 @@ async def patch(call: Call) -> web.StreamResponse:
         request.manifest = orjson.dumps(bodies.document(call.body, may_be_yaml=True))
     written = await call.rpc("Patch", request)
     if target.subresource == "scale":
-        # The apiserver returns the scaled object.
-        written = await call.rpc("GetScale", _get_request(call))
-    return call.respond(form, written)
+        # The apiserver returns the scaled object, and its Scale unless that is too large for a trailer.
+        scale = call.trailers.get(errors.SCALE_KEY)
+        written = scale if isinstance(scale, bytes) else await call.rpc("GetScale", _get_request(call))
+    return call.respond(form, written, _code_of_write(call))
 
 
 def _delete_options(call: Call) -> DeleteOptions:

@@ -12,6 +12,7 @@ from steersman.rules.admission.request import ReviewedRequest
 
 from apiserver.admission.webhooks import review
 from apiserver.admission.webhooks.review import Answer
+from apiserver.errors import WebhookStatus
 from apiserver.webhooks.caller import InvalidAnswer, WebhookCaller, WebhookServer
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ async def _ask_by_grpc(server: WebhookServer, request: ReviewedRequest, uid: str
     return Answer(
         allowed=response.allowed,
         message=response.message,
+        status=WebhookStatus(403, "Forbidden"),
         obj=_changed(response.object, request.obj) if response.HasField("object") else None,
         warnings=tuple(response.warnings),
         audit_annotations=dict(response.audit_annotations),

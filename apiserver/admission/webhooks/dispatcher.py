@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 import structlog
 from google.protobuf.message import DecodeError
 from steersman.clock import Clock
+from steersman.core.v1.service_pb2 import Service
 from steersman.kinds import Kind
 from steersman.meta.v1.requests_pb2 import JSON_PATCH
 from steersman.rules.admission.match_conditions import ConditionError
-from steersman.rules.admission.request import ReviewedRequest
 from typing_extensions import override
 
 from apiserver import errors
@@ -22,6 +22,7 @@ from apiserver.admission.mutations import MutationStep, Mutator
 from apiserver.admission.plugin import CONNECT, DELETE, WRITES, AdmissionPlugin, WriteAttributes
 from apiserver.admission.reviewed_requests import OPERATIONS, decider, reviewed_request, subresource_of
 from apiserver.admission.webhooks.client import WebhookClient
+from apiserver.admission.webhooks.recovery import is_for_recovery
 from apiserver.admission.webhooks.review import Answer
 from apiserver.authz.authorizer import Authorizer
 from apiserver.patch import patches
@@ -49,12 +50,14 @@ class WebhookDispatcher:
         self,
         configurations: Registry,
         namespaces: Registry,
+        services: Registry,
         authorizer: Authorizer,
         client: WebhookClient,
         clock: Clock,
     ) -> None:
         self.configurations = configurations
         self._namespaces = namespaces
+        self._services = services
         self._authorizer = authorizer
         self._client = client
         self._clock = clock
@@ -92,30 +95,40 @@ class WebhookDispatcher:
             if not webhook.applies(request, decider(self._authorizer, write.user)):
                 return None
         except ConditionError as error:
-            return self._without_answer(webhook, request, str(error))
+            return self._without_answer(webhook, write, request.name, str(error))
         key = str(webhook)
         rests_until = self._failed_at.get(key, -REST_S) + REST_S
-        if webhook.must_not_block(request) and self._clock.monotonic() < rests_until:
+        if self._clock.monotonic() < rests_until and self._must_not_block(webhook, write):
             return None
         try:
             answer = await self._client.ask(webhook, request)
         except WebhookFailure as error:
             self._failed_at[key] = self._clock.monotonic()
             log.warning("webhook failed", webhook=webhook.name, configuration=webhook.configuration, error=str(error))
-            return self._without_answer(webhook, request, str(error))
+            return self._without_answer(webhook, write, request.name, str(error))
         self._failed_at.pop(key, None)
         write.warnings += answer.warnings
         for name, text in answer.audit_annotations.items():
             write.audit_annotations[f"{webhook.name}/{name}"] = text
         if not answer.allowed:
             why = answer.message or "it gives no reason"
-            raise errors.AdmissionDenied(str(webhook), write.kind.qualified_plural, request.name, why)
+            raise errors.WebhookDenied(
+                str(webhook), write.kind.qualified_plural, request.name, why, webhook.name, answer.status
+            )
         return answer
 
-    @staticmethod
-    def _without_answer(webhook: Webhook, request: ReviewedRequest, why: str) -> None:
-        if not webhook.ignores_failures and not webhook.must_not_block(request):
-            raise errors.WebhookUnavailable(str(webhook), request.kind.qualified_plural, request.name, why)
+    def _without_answer(self, webhook: Webhook, write: WriteAttributes, name: str, why: str) -> None:
+        if not webhook.ignores_failures and not self._must_not_block(webhook, write):
+            raise _unavailable(webhook, write, name, why)
+
+    def _must_not_block(self, webhook: Webhook, write: WriteAttributes) -> bool:
+        service = webhook.message.client_config.service
+        entry = self._services.cache.get(self._services.key(service.namespace, service.name))
+        return is_for_recovery(write, Service.FromString(entry.data if entry is not None else b""))
+
+
+def _unavailable(webhook: Webhook, write: WriteAttributes, name: str, why: str) -> errors.WebhookUnavailable:
+    return errors.WebhookUnavailable(str(webhook), write.kind.qualified_plural, name, why, webhook.name, webhook.url)
 
 
 class ValidatingWebhooks(AdmissionPlugin):
@@ -177,7 +190,7 @@ class MutatingWebhooks(Mutator):
             if webhook.ignores_failures:
                 return
             name, why = write.obj.metadata.name, f"its change does not fit the object: {error}"
-            raise errors.WebhookUnavailable(str(webhook), write.kind.qualified_plural, name, why) from error
+            raise _unavailable(webhook, write, name, why) from error
 
 
 async def _patched(write: WriteAttributes, patch: list[Any]) -> Any:
@@ -200,7 +213,9 @@ def dispatchers(
     """Return the dispatchers of mutating and of validating webhooks."""
     namespaces = registries["steersman.core.v1.Namespaces"]
     mutating, validating = (
-        WebhookDispatcher(registries[service], namespaces, authorizer, client, clock)
+        WebhookDispatcher(
+            registries[service], namespaces, registries["steersman.core.v1.Services"], authorizer, client, clock
+        )
         for service in (MUTATING, VALIDATING)
     )
     return mutating, validating

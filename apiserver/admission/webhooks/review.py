@@ -13,6 +13,7 @@ from google.protobuf.message import Message
 from steersman.messages import codec
 from steersman.rules.admission.request import CONNECT, CREATE, DELETE, UPDATE, ReviewedRequest
 
+from apiserver.errors import WebhookStatus
 from apiserver.webhooks.caller import InvalidAnswer
 
 API_VERSION = "admission.k8s.io/v1"
@@ -27,6 +28,7 @@ class Answer:
     Attributes:
         allowed: whether the request can go on.
         message: the reason why not.
+        status: the same for programs.
         patch: operations that change the object, as plain data; None: none.
         obj: the changed object, as bytes of its message; None: unchanged.
         warnings: warnings for the client.
@@ -35,6 +37,7 @@ class Answer:
 
     allowed: bool
     message: str = ""
+    status: WebhookStatus = field(default_factory=WebhookStatus)
     patch: list[Any] | None = None
     obj: bytes | None = None
     warnings: tuple[str, ...] = ()
@@ -112,11 +115,22 @@ def decode(body: bytes, uid: str) -> Answer:
     return Answer(
         allowed=response.get("allowed") is True,
         message=str(status.get("message") or status.get("reason") or ""),
+        status=_status(status),
         patch=_patch(response),
         warnings=tuple(map(str, warnings)) if isinstance(warnings, list) else (),
         audit_annotations={str(key): str(value) for key, value in annotations.items()}
         if isinstance(annotations, dict)
         else {},
+    )
+
+
+def _status(status: Mapping[str, object]) -> WebhookStatus:
+    code = status.get("code")
+    details = status.get("details")
+    return WebhookStatus(
+        code if isinstance(code, int) and 0 < code < 1000 else 0,
+        str(status.get("reason") or ""),
+        json.dumps(details, separators=(",", ":")) if isinstance(details, dict) else "",
     )
 
 

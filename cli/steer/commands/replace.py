@@ -86,7 +86,11 @@ def command(
             return target.manifest
         if not force:
             return await client.update(
-                target.manifest, field_manager=manager, declarative=saves_config(), dry_run=dry_run == "server"
+                target.manifest,
+                field_manager=manager,
+                declarative=saves_config(),
+                dry_run=dry_run == "server",
+                allow_missing=True,
             )
         if dry_run == "server":
             raise CommandError("--dry-run=server cannot be combined with --force", USAGE)

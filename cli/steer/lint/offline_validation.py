@@ -189,7 +189,10 @@ def violations(obj: Message, namespace: str = "default") -> list[FieldViolation]
     whole = defaulted(obj, namespace)
     rule = _function(_VALIDATION, _NAMES[name]) if name in _NAMES else names.subdomain
     found = meta.validate(
-        whole.metadata, namespaced=kind.namespaced, name_rule=lambda text: list(rule("metadata.name", text))
+        whole.metadata,
+        namespaced=kind.namespaced,
+        name_rule=lambda text: list(rule("metadata.name", text)),
+        has_plain_finalizers=meta.allows_plain_finalizers(kind),
     )
     for place in _RULES.get(name, ()):
         found += _function(_VALIDATION, place)(whole)

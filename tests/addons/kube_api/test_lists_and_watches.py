@@ -87,7 +87,7 @@ async def test_an_exact_list_has_the_objects_of_its_version(rest, api):
     await api.configmaps.delete("a")
     _, found = await rest("GET", f"{MAPS}?resourceVersion={version}&resourceVersionMatch=Exact")
     assert (found["metadata"]["resourceVersion"], len(found["items"])) == (version, 1)
-    assert (await rest("GET", f"{MAPS}?resourceVersion=999999&resourceVersionMatch=Exact"))[0] == 410
+    assert (await rest("GET", f"{MAPS}?resourceVersion=999999&resourceVersionMatch=Exact"))[0] == 504
 
 
 async def test_versions_of_an_earlier_namespace_are_gone_for_the_next_tenant(rest, api):

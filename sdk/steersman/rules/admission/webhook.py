@@ -25,9 +25,6 @@ if TYPE_CHECKING:
         ValidatingWebhookConfiguration,
     )
 
-# Nodes report here, and system components run here. Without them no webhook could come back.
-SYSTEM_NAMESPACES = frozenset({"kube-system", "kube-node-lease"})
-
 
 @dataclass(frozen=True)
 class _Conditions:
@@ -91,12 +88,10 @@ class Webhook(Reviewer[_Conditions]):
         known = values(compiler.environment, request, None, is_typed=is_typed, needed=compiler.variables)
         return match_conditions.hold(compiled.conditions, known, decide)
 
-    def must_not_block(self, request: ReviewedRequest) -> bool:
-        """Return whether a request goes on if the webhook does not answer, whatever its failure policy is.
-
-        These are the objects that the webhook's own server needs to come back: those of its namespace, of the system's
-        namespaces, and the nodes.
-        """
-        own = self.message.client_config.service.namespace
-        is_node = request.kind.kind in ("Node", "CSINode", "CertificateSigningRequest")
-        return request.namespace in SYSTEM_NAMESPACES or is_node or bool(own and request.namespace == own)
+    @property
+    def url(self) -> str:
+        """The address with the timeout, as Kubernetes shows it in errors."""
+        config = self.message.client_config
+        service = config.service
+        address = config.url or f"https://{service.name}.{service.namespace}.svc:{service.port}{service.path}"
+        return f"{address}?timeout={self.message.timeout_seconds}s"

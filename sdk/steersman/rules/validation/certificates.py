@@ -75,16 +75,17 @@ def request(obj: CertificateSigningRequest) -> list[FieldViolation]:
 def conditions(new: CertificateSigningRequest, old: CertificateSigningRequest) -> list[FieldViolation]:
     """Require that decisions are not removed and do not contradict each other."""
     found: list[FieldViolation] = []
-    types = [condition.type for condition in new.status.conditions]
+    types: set[str] = set()
     for index, condition in enumerate(new.status.conditions):
         at = f"status.conditions[{index}]"
         if not condition.type:
             found += violation(f"{at}.type", "required")
         lasts = condition.type in (*DECISIONS, "Failed")
         found += one_of(f"{at}.status", condition.status, ("True",) if lasts else STATUSES)
-        if types.index(condition.type) != index:
+        if condition.type in types:
             found += violation(f"{at}.type", f"{condition.type} is a duplicate")
-    if set(DECISIONS) <= set(types):
+        types.add(condition.type)
+    if set(DECISIONS) <= types:
         found += violation("status.conditions", "a request is approved or denied, not both")
     for condition in old.status.conditions:
         if condition.type in (*DECISIONS, "Failed") and condition.type not in types:

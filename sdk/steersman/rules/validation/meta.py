@@ -14,17 +14,26 @@ from steersman.rules.validation.names import violation
 if TYPE_CHECKING:
     from google.protobuf.message import Message
 
+    from steersman.kinds import Kind
     from steersman.meta.v1 import Condition, LabelSelector, ObjectMeta, OwnerReference
 
 STATUSES = ("True", "False", "Unknown")
 MESSAGE_CHARACTERS_MAX = 32 * 1024
 _REASON = re.compile(r"(?=.{1,1024}\Z)[A-Za-z](?:[A-Za-z0-9_,:]*[A-Za-z0-9_])?")
+_EXTENSION_GROUPS = ("apiextensions.k8s.io", "apiregistration.k8s.io", "snapshot.storage.k8s.io")
 
 Names = Callable[[str], list[FieldViolation]]
 
 
-def validate(metadata: ObjectMeta, *, namespaced: bool, name_rule: Names) -> list[FieldViolation]:
-    """Return the violations in an object's metadata."""
+def allows_plain_finalizers(kind: Kind) -> bool:
+    """Return whether a kind is custom in Kubernetes, or is served by one of its extension servers."""
+    return kind.group in _EXTENSION_GROUPS or not kind.service.startswith("steersman.")
+
+
+def validate(
+    metadata: ObjectMeta, *, namespaced: bool, name_rule: Names, has_plain_finalizers: bool = False
+) -> list[FieldViolation]:
+    """Return the violations in an object's metadata. Custom resources can have finalizers without a prefix."""
     found: list[FieldViolation] = []
     if not metadata.name:
         found += violation("metadata.name", "required (or metadata.generateName)")
@@ -43,8 +52,9 @@ def validate(metadata: ObjectMeta, *, namespaced: bool, name_rule: Names) -> lis
     if metadata.annotations:
         found += names.annotation_map("metadata.annotations", metadata.annotations)
     if metadata.finalizers:
+        rule = names.label_key if has_plain_finalizers else names.finalizer
         for index, value in enumerate(metadata.finalizers):
-            found += names.finalizer(f"metadata.finalizers[{index}]", value)
+            found += rule(f"metadata.finalizers[{index}]", value)
         if "orphan" in metadata.finalizers and "foregroundDeletion" in metadata.finalizers:
             found += violation("metadata.finalizers", "orphan and foregroundDeletion exclude each other")
     if metadata.owner_references:
