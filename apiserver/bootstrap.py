@@ -156,7 +156,9 @@ class Apiserver:
             [
                 *_handlers(self.registries, pipeline, accounts, tokens, clock, node_channel, self._lease),
                 MetricsHistory(settings.metrics_url, self.registries[NAMESPACES], authorizer).handler(pipeline),
-                history.HistoryHandlers(self._history, self._purger, pipeline, clock.sleep).handler(),
+                history.HistoryHandlers(
+                    self._history, self._purger, pipeline, clock.sleep, self._custom.migrated
+                ).handler(),
                 token_issuer.handler(settings.tokens.issuer, accounts.key_set()),
                 self._custom.services,
             ],

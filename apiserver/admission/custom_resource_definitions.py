@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
-from steersman._crd_descriptors.proto_file import retyped_fields
+from steersman._crd_descriptors.proto_file import reused_numbers
 from steersman._crd_descriptors.status_files import files_of
 from steersman.custom_resources.kind import readable_kind
 from steersman.errors import FieldViolation
+from steersman.rules.validation.custom_resource_definition import built_in_kind
 from typing_extensions import override
 
 from apiserver import errors
@@ -37,6 +38,8 @@ class CustomResourceDefinitions(AdmissionPlugin):
         assert write.old is not None
         plural = write.old.spec.names.plural
         if write.operation == DELETE:
+            if built_in_kind(write.old.spec) is not None:
+                write.warnings.append(f"{plural} are built in, and stay without their definition")
             try:
                 count = await self._count(write.old)
             except errors.ApiserverError as error:
@@ -50,7 +53,7 @@ class CustomResourceDefinitions(AdmissionPlugin):
         retyped = _retyped(write.old, write.obj)
         count = await self._count(write.old) if retyped else 0
         if count:
-            text = f"but {count} {plural} are stored: add a field instead"
+            text = f"but {count} {plural} are stored: give the field another number"
             violations = [FieldViolation(path, f"has another type in {version}, {text}") for version, path in retyped]
             resource, name = write.kind.qualified_plural, write.obj.metadata.name
             raise errors.InvalidObject(resource, name, violations[:_NAMED_MAX])
@@ -70,11 +73,14 @@ class CustomResourceDefinitions(AdmissionPlugin):
 
 
 def _retyped(old: CustomResourceDefinition, new: CustomResourceDefinition) -> list[tuple[str, str]]:
-    """Return the fields whose type changes, each with its version."""
+    """Return the fields whose type changes while a proto file keeps their number, each with its version."""
     files = files_of(old)
     return [
         (version, path)
         for version, file in files_of(new).items()
         if file != files.get(version, file)
-        for path in retyped_fields(FileDescriptorProto.FromString(files[version]), FileDescriptorProto.FromString(file))
+        for path in reused_numbers(
+            FileDescriptorProto.FromString(files[version]).message_type[0],
+            FileDescriptorProto.FromString(file).message_type[0],
+        )
     ]

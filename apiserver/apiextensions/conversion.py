@@ -159,7 +159,7 @@ def _decoded(target: CustomKind, data: Any) -> Message:
     data = {**data, "metadata": {name: metadata[name] for name in ("labels", "annotations") if metadata.get(name)}}
     try:
         # Fields that the schema lacks are pruned, as in objects of clients.
-        obj = codec.decode(target.message, data, on_unknown=lambda problem: None)
+        obj = codec.decode(target.message, data, on_unknown=lambda problem: None, keeps_misfits=True)
     except codec.DecodeError as error:
         raise InvalidAnswer(f"an object that it returned does not fit the schema: {error}") from error
     prune(obj, target.schema)

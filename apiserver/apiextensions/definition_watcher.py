@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, MutableMapping
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 import structlog
+from google.protobuf.message import DecodeError
 from steersman import kinds
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import CustomKind, kinds_of
@@ -65,6 +67,16 @@ class CustomResources:
         definitions.observe(self._changed)
         self.services = CustomServices(definitions.catch_up)
 
+    def migrated(self, resource: str, version: str, data: bytes) -> bytes:
+        """Return an earlier object of any kind with the fields that its kind has now."""
+        for kind in self._kinds.get(resource, ()):
+            strategy = self._registries[kind.service].strategy
+            if kind.version == version and isinstance(strategy, CustomStrategy):
+                # It may be of a deleted definition with this name.
+                with suppress(DecodeError, ValueError):
+                    return strategy.migration(kind.version).apply(data)
+        return data
+
     def _changed(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
         entry = new or old
         assert entry is not None
@@ -90,7 +102,9 @@ class CustomResources:
         # Clients list the objects again, since messages or selectable fields have changed.
         self._stop_cache(kind, errors.RevisionCompacted(0, 0))
         strategy = CustomStrategy(kind)
-        storage = VersionedStorage(self._deps.storage, lambda: strategy.kind, self._conversion.convert)
+        storage = VersionedStorage(
+            self._deps.storage, lambda: strategy.kind, self._conversion.convert, strategy.migration
+        )
         registry = Registry(kind, strategy, replace(self._deps, storage=storage))
         self._registries[kind.service] = registry
         self._caches[kind.service] = asyncio.create_task(_run_cache(registry), name=f"cache {registry.resource}")

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from google.protobuf.message import Message
-from steersman.custom_resources.kind import CustomKind
+from google.protobuf.message import DecodeError, Message
+from steersman.custom_resources.kind import CustomKind, versions_of
 from steersman.errors import FieldViolation
 from steersman.messages import codec
 from steersman.rules.crd_schema import paths
@@ -19,8 +19,10 @@ from steersman.rules.validation.custom_resource_definition import WEBHOOK
 from typing_extensions import override
 
 from apiserver import errors
+from apiserver.apiextensions.migration import Migration
 from apiserver.registry.status_field import clear_status
 from apiserver.registry.strategy import ScaleFields, StorageConversion, Strategy
+from apiserver.registry.write_steps import added_violations
 from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
@@ -79,6 +81,23 @@ class CustomStrategy(Strategy):
         self._rules = rules
         return True
 
+    def migration(self, version: str) -> Migration:
+        """Return the migration to a version of the current definition."""
+        known = self._rules.migrations
+        if version not in known:
+            versions = versions_of(self.kind.definition)
+            known[version] = Migration(next((each for each in versions if each.version == version), self.kind))
+        return known[version]
+
+    @override
+    def prepare_request(self, obj: ApiObject) -> None:
+        migration = self.migration(self.kind.version)
+        if migration.is_needed:
+            try:
+                obj.ParseFromString(migration.apply(obj.SerializeToString(), overwrites=True))
+            except (DecodeError, ValueError, RecursionError) as error:
+                raise errors.BadRequest("object", f"a field of an earlier schema cannot be read: {error}") from None
+
     def _completed(self, stored: bytes) -> bytes:
         """Return a stored object with the defaults that the schema has got since."""
         obj = self.kind.message.FromString(stored)
@@ -118,10 +137,7 @@ class CustomStrategy(Strategy):
 
     @override
     def validate_update(self, new: ApiObject, old: ApiObject) -> list[FieldViolation]:
-        found = self._rules.violations(new, old)
-        # A stricter schema must not block changes of other fields, such as the removal of a finalizer.
-        present = set(self._rules.violations(old, old)) if found else ()
-        return [violation for violation in found if violation not in present][:VIOLATIONS_MAX]
+        return self._rules.violations(new, old)[:VIOLATIONS_MAX]
 
     @override
     def validate_status_update(self, new: ApiObject, old: ApiObject) -> list[FieldViolation]:
@@ -170,6 +186,7 @@ class _Rules:
     def __init__(self, kind: CustomKind) -> None:
         self.kind = kind
         self.schema = kind.schema
+        self.migrations: dict[str, Migration] = {}
         self.has_defaults = has_defaults(self.schema)
         self._defaults: Defaults | None = None
         self._has_expressions = has_expressions(self.schema)
@@ -185,7 +202,14 @@ class _Rules:
 
     def violations(self, obj: ApiObject, old: ApiObject | None) -> list[FieldViolation]:
         """Return the violations of the schema; `old` is the object before an update."""
-        return self._schema_violations(obj) or self._expression_violations(obj, old)
+        # A stricter schema must not block changes of other fields, such as the removal of a finalizer.
+        found = self._schema_violations(obj)
+        if found and old is not None:
+            found = added_violations(found, self._schema_violations(old))
+        if found:
+            return found
+        found = self._expression_violations(obj, old)
+        return added_violations(found, self._expression_violations(old, old)) if found and old is not None else found
 
     def _expression_violations(self, obj: ApiObject, old: ApiObject | None) -> list[FieldViolation]:
         if not self._has_expressions:

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 
+from google.protobuf.message import DecodeError
 from steersman.custom_resources.kind import CustomKind, versions_of
 from steersman.rules.validation.custom_resource_definition import WEBHOOK
 from typing_extensions import override
 
 from apiserver import errors
+from apiserver.apiextensions.migration import Migration
 from apiserver.storage.conversion import UNREADABLE, ConvertingStorage
 from apiserver.storage.interface import Storage
 
@@ -41,21 +43,34 @@ def split_version(stored: bytes) -> tuple[str, bytes]:
 class VersionedStorage(ConvertingStorage):
     """Converts objects when they are read and written."""
 
-    def __init__(self, storage: Storage, kind: Callable[[], CustomKind], convert: Convert) -> None:
+    def __init__(
+        self, storage: Storage, kind: Callable[[], CustomKind], convert: Convert, migration: Callable[[str], Migration]
+    ) -> None:
         """Create a storage.
 
         Args:
             storage: the storage of all versions.
             kind: returns the version to show, with its current definition.
             convert: converts objects from one version to another.
+            migration: returns the migration to a version's current schema.
         """
         super().__init__(storage)
         self._kind = kind
         self._convert = convert
+        self._migration = migration
 
     @property
     def _has_webhook(self) -> bool:
         return bool(self._kind().definition.spec.conversion.strategy == WEBHOOK)
+
+    def _migrated(self, version: str, objects: list[bytes]) -> list[bytes]:
+        migration = self._migration(version)
+        try:
+            return [migration.apply(each) for each in objects] if migration.is_needed else objects
+        except (DecodeError, ValueError, RecursionError) as error:
+            raise errors.ConversionRefused(
+                self._kind().qualified_plural, version, "its current schema", str(error)
+            ) from error
 
     async def _converted(self, source: str, target: str, objects: Sequence[bytes]) -> list[bytes]:
         if source == target:
@@ -73,14 +88,16 @@ class VersionedStorage(ConvertingStorage):
         found = [split_version(value) for value in stored]
         result = [data for _, data in found]
         if not self._has_webhook:
-            return result
+            return self._migrated(self._kind().version, result)
         kind = self._kind()
         oldest = next(iter(kind.definition.status.stored_versions), kind.version)
         places: dict[str, list[int]] = {}
         for place, (version, _) in enumerate(found):
             places.setdefault(version or oldest, []).append(place)
         for version, some in places.items():
-            converted = await self._converted(version, kind.version, [result[place] for place in some])
+            converted = await self._converted(
+                version, kind.version, self._migrated(version, [result[place] for place in some])
+            )
             for place, data in zip(some, converted, strict=True):
                 result[place] = data
         return result

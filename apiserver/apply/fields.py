@@ -26,6 +26,7 @@ Parts: TypeAlias = dict[str, tuple[Value, Schema]]
 
 # Lists with large elements that many objects have.
 _SHARED_LISTS = frozenset({"f:containers", "f:initContainers", "f:volumes"})
+_COLLECTIONS = (Form.MAP, Form.SET, Form.KEYED)
 
 
 @dataclass
@@ -97,6 +98,9 @@ def parts_of(value: Value, schema: Schema) -> Parts | None:
         parts: Parts = {}
         _add_fields(value, layout, parts)
         return parts
+    # A custom object can have a value of another type than its schema has now.
+    if isinstance(value, (str, int, float, list if form is Form.MAP else dict)) and form in _COLLECTIONS:
+        return None
     if form is Form.MAP:
         return {f"f:{name}": (value[name], item) for name in value}
     if form in (Form.SET, Form.KEYED):

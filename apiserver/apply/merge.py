@@ -54,6 +54,8 @@ def merged(stored: Json, applied: Json, schema: Schema, *, declarative: bool = F
 
 
 def _merged_list(stored: list[Json], applied: list[Json], schema: Schema, *, declarative: bool) -> list[Json]:
+    # Elements of an earlier schema can have another form, which no manifest could name.
+    stored = [each for each in stored if isinstance(each, dict) == (schema.form is Form.KEYED)]
     stored_keys, applied_keys = element_keys(stored, schema), element_keys(applied, schema)
     if schema.form is Form.SET:
         unique = dict(zip(applied_keys, applied, strict=True))

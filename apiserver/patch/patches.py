@@ -117,7 +117,7 @@ async def apply_patch(
             after = _merge_patch(before, document)
         else:
             after = merge_strategically(before, document, old.DESCRIPTOR)
-    return decode_result(type(old), after, old.metadata.name, None if strict else warn)
+    return decode_result(type(old), after, old.metadata.name, None if strict else warn, keeps_misfits=True)
 
 
 def type_of(message: type[Message], kind: Kind) -> dict[str, str]:
@@ -128,15 +128,25 @@ def type_of(message: type[Message], kind: Kind) -> dict[str, str]:
 
 
 def decode_result(
-    message: type[Message], data: Any, name: str, warn: Callable[[str], None] | None = lambda _: None
+    message: type[Message],
+    data: Any,
+    name: str,
+    warn: Callable[[str], None] | None = lambda _: None,
+    *,
+    keeps_misfits: bool = False,
 ) -> Any:
-    """Convert the JSON form of the object `name` to a message.
+    """Convert the JSON form of the object `name` to a message. For `keeps_misfits` see `codec.decode`.
 
     Raises:
         InvalidObject: a value has the wrong type, or a field is unknown and `warn` is None.
     """
     try:
-        return codec.decode(message, data, on_unknown=None if warn is None else lambda problem: warn(str(problem)))
+        return codec.decode(
+            message,
+            data,
+            on_unknown=None if warn is None else lambda problem: warn(str(problem)),
+            keeps_misfits=keeps_misfits,
+        )
     except codec.DecodeError as error:
         violations = [FieldViolation(codec.show_path(p.path), p.text) for p in error.problems]
         raise errors.InvalidObject(message.DESCRIPTOR.name, name, violations) from error

@@ -155,7 +155,7 @@ class _Application:
         metadata.ClearField("managed_fields")
         kept = without_dropped(codec.encode(obj), tracker.schema, last=last, applied=self._owned, protected=protected)
         result = merged(kept, self.fields, tracker.schema, declarative=self._is_declarative)
-        new: ApiObject = decode_result(type(obj), result, self.request.name)
+        new: ApiObject = decode_result(type(obj), result, self.request.name, keeps_misfits=True)
         new.metadata.managed_fields.extend(entries)
         if autoscaled:
             paths.set_at(autoscaled, new, paths.value_at(autoscaled, obj))
@@ -193,7 +193,7 @@ class _Application:
         # Both have their defaults and canonical quantities, so `cpu: 0.5` does not conflict with "500m".
         change = difference(old, new, self.steps.tracker.schema)
         changed = change.written | change.removed
-        if not self.request.options.force:
+        if not self.request.options.force and not self.steps.strategy.is_placeholder(old):
             contested = changed - (managers.own_fields(new.metadata, self.writer) - self._owned)
             owners = managers.conflicts(new.metadata, self.writer, contested, declarative=self._is_declarative)
             if owners:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from google.protobuf.message import Message
-from steersman.messages import codec
+from steersman.messages import codec, exact_values
 
 _NAME = "status"
 
@@ -47,3 +47,7 @@ def copy_status(obj: Any, source: Any) -> None:
             obj.status.CopyFrom(source.status)
         else:
             obj.status = source.status
+    if field is not None and exact_values.has_notes(obj.DESCRIPTOR):
+        note = exact_values.notes_of(source).get(field.number, "")
+        if note.startswith(exact_values.MISFIT):
+            exact_values.notes_of(obj)[field.number] = note

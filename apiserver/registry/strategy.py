@@ -117,6 +117,9 @@ class Strategy(Generic[M]):
         """Return what the apiserver itself needs of an object. It is kept in the watch cache."""
         return None
 
+    def prepare_request(self, obj: M) -> None:
+        """Convert the message of a client that was generated for an earlier schema."""
+
     def default(self, obj: M) -> None:
         """Set Kubernetes' defaults. Idempotent: stored objects of other builds get them on every read."""
 
@@ -129,6 +132,10 @@ class Strategy(Generic[M]):
     def has_read_defaults(self) -> bool:
         """Whether `default` applies to objects that another build stored (`read_defaults.py`)."""
         return type(self).default is not Strategy.default
+
+    def is_placeholder(self, obj: M) -> bool:
+        """Return whether an apply takes the fields of an object without conflicts."""
+        return False
 
     def prepare_create(self, obj: M) -> None:
         """Clear or set the fields that a client cannot choose in a new object."""

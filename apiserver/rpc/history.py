@@ -50,12 +50,14 @@ class HistoryHandlers:
         caches: CachePurger,
         pipeline: RequestPipeline,
         sleep: Callable[[float], Awaitable[None]],
+        migrated: Callable[[str, str, bytes], bytes],
     ) -> None:
         self._recorder = recorder
         self._log = recorder.log
         self._caches = caches
         self._pipeline = pipeline
         self._sleep = sleep
+        self._migrated = migrated
 
     def handler(self) -> grpc.GenericRpcHandler:
         """Return the handler of the service."""
@@ -145,6 +147,8 @@ class HistoryHandlers:
             versions = objects[change.resource].get(number)
             if versions is None:
                 raise errors.ObjectNotFound(RESOURCE, str(number))
+            versions.before = self._migrated(change.resource, change.version, versions.before)
+            versions.after = self._migrated(change.resource, change.version, versions.after)
             response.versions.append(versions)
             size += len(versions.before) + len(versions.after)
             if size > RESPONSE_BYTES_MAX:

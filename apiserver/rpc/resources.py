@@ -312,10 +312,12 @@ class ResourceHandlers:
 
     async def create(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Create."""
+        self._registry.strategy.prepare_request(request.object)
         return self._respond(await self._registry.create(user, request.object, request.options), context)
 
     async def update(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Update."""
+        self._registry.strategy.prepare_request(request.object)
         try:
             written = await self._registry.update(user, request.object, request.options)
         except errors.ObjectNotFound:
@@ -338,10 +340,12 @@ class ResourceHandlers:
 
     async def update_status(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """UpdateStatus."""
+        self._registry.strategy.prepare_request(request.object)
         return self._respond(await self._registry.update_status(user, request.object, request.options), context)
 
     async def apply(self, user: User, request: Any, context: HandlerContext) -> bytes:
         """Apply."""
+        self._registry.strategy.prepare_request(request.object)
         return self._respond(await self._patcher.apply(user, request), context)
 
     async def patch(self, user: User, request: PatchRequest, context: HandlerContext) -> bytes:

@@ -43,6 +43,17 @@ class CustomResourceDefinitionStrategy(Strategy[CustomResourceDefinition]):
         custom_resource_definition.complete_status(obj)
 
     @override
+    def is_placeholder(self, obj: CustomResourceDefinition) -> bool:
+        return custom_resource_definition.is_placeholder(obj)
+
+    @override
+    def prepare_update(self, new: CustomResourceDefinition, old: CustomResourceDefinition) -> None:
+        if self.is_placeholder(old):
+            # Older stock definitions lack a version of ours. Without a webhook, every version reads every object.
+            present = {version.name for version in new.spec.versions}
+            new.status.stored_versions[:] = [name for name in new.status.stored_versions if name in present]
+
+    @override
     def validate(self, obj: CustomResourceDefinition) -> list[FieldViolation]:
         return (
             custom_resource_definition.validate(obj)

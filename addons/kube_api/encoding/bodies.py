@@ -70,7 +70,9 @@ def decode(message: type[M], kind: str, body: bytes, media_type: str, warn: Call
 def _of_document(message: type[M], kind: str, data: Any, warn: Callable[[str], None] | None) -> M:
     unknown: list[str] = []
     try:
-        obj = codec.decode(message, data, on_unknown=lambda each: unknown.append(codec.show_path(each.path)))
+        obj = codec.decode(
+            message, data, on_unknown=lambda each: unknown.append(codec.show_path(each.path)), keeps_misfits=True
+        )
     except (codec.DecodeError, RecursionError) as error:
         raise BadRequest(f"the body is not a valid {kind}: {error}") from error
     warnings = [f'unknown field "{path}"' for path in unknown]

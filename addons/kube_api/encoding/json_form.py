@@ -30,7 +30,7 @@ _EPOCH = datetime(1970, 1, 1)
 _SECONDS_MIN, _SECONDS_MAX = -62_135_596_800, 253_402_300_799
 _MICRO_TIMES = frozenset({"acquireTime", "renewTime", "eventTime", "lastObservedTime"})
 # Fields for gRPC clients that Kubernetes does not have.
-_HIDDEN = frozenset({"CustomResourceDefinitionStatus.protos", "CustomResourceDefinitionStatus.compressedProtos"})
+_HIDDEN = frozenset(f"CustomResourceDefinitionStatus.{name}" for name in ("protos", "compressedProtos", "fieldHistory"))
 # Parts that are equal in all replicas of a workload. Their documents are remembered.
 _RECURRING = frozenset({"Container", "FieldsV1", "OwnerReference", "Toleration", "Volume"})
 _RECURRING_BYTES_MAX = 4096

@@ -7,13 +7,13 @@ bytes of every stored object:
     v1: size: integer                    size = 1
     v1: size: integer, color: string     size = 1, color = 2     a new field
     v2: size: integer                    size = 1                the same field as in v1
-    v2: size: string                     size = 3                another type, so another field
+    v2: size: string                     size = 3                another type, so another field (`field_history.py`)
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, count
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
@@ -34,6 +34,7 @@ _META = ".steersman.meta.v1."
 _IMPORTS = ("annotations", "list_meta", "object_meta", "requests", "values")
 # Numbers of the fields that most kinds have, as in built-in kinds.
 METADATA, SPEC, STATUS = 1, 2, 3
+OTHER_FIELDS = "otherFields*"
 _AT_ROOT = {"spec": SPEC, "status": STATUS}
 # Numbers that protobuf keeps for itself.
 _UNUSABLE = range(19000, 20000)
@@ -47,6 +48,10 @@ class _Type(NamedTuple):
     shape: str
     type: int
     name: str = ""
+
+    def widened(self) -> _Type:
+        """Return the type without the width of integers, which their encoding does not show."""
+        return self._replace(type=_F.TYPE_INT64) if self.type == _F.TYPE_INT32 else self
 
 
 _VALUES: dict[Form, tuple[int, str]] = {
@@ -132,11 +137,51 @@ def _retyped(old: DescriptorProto, new: DescriptorProto, path: str) -> Iterator[
             yield from _retyped(inside[0], inside[1], f"{path}{field.json_name}.")
 
 
-def _values_message(message: DescriptorProto, field: FieldDescriptorProto) -> DescriptorProto | None:
-    """Return the message of a field's values, if the file defines it."""
-    nested = {each.name: each for each in message.nested_type}
+def reused_numbers(old: DescriptorProto, new: DescriptorProto, path: str = "") -> Iterator[str]:
+    """Yield the paths of the fields that have another type with the same number, as a proto file can ask for."""
+    known = {field.number: field for field in old.field}
+    for field in new.field:
+        before = known.get(field.number)
+        if before is None:
+            continue
+        if _type_of(old, before).widened() != _type_of(new, field).widened():
+            yield f"{path}{field.json_name}"
+        elif (was := _values_message(old, before)) and (now := _values_message(new, field)):
+            yield from reused_numbers(was, now, f"{path}{field.json_name}.")
+
+
+def widen_integers(messages: Sequence[DescriptorProto]) -> None:
+    """Give an integer 64 bits in all messages if it has them in one, so that none cuts a stored value off."""
+    held: dict[int, list[FieldDescriptorProto]] = {}
+    inner: dict[int, list[DescriptorProto]] = {}
+    for message in messages:
+        nested = {each.name: each for each in message.nested_type}
+        for field in message.field:
+            held.setdefault(field.number, []).append(value_field(nested, field))
+            if (values := values_message(nested, field)) is not None:
+                inner.setdefault(field.number, []).append(values)
+    for fields in held.values():
+        if {field.type for field in fields} == {_F.TYPE_INT32, _F.TYPE_INT64}:
+            for field in fields:
+                field.type = _F.TYPE_INT64
+    for several in inner.values():
+        if any(each != several[0] for each in several[1:]):
+            widen_integers(several)
+
+
+def value_field(nested: Mapping[str, DescriptorProto], field: FieldDescriptorProto) -> FieldDescriptorProto:
+    """Return the field that describes the values of a map; another field itself. `nested` has the types by name."""
     found = nested.get(field.type_name)
-    return nested.get(found.field[1].type_name) if found is not None and found.options.map_entry else found
+    return found.field[1] if found is not None and found.options.map_entry else field
+
+
+def values_message(nested: Mapping[str, DescriptorProto], field: FieldDescriptorProto) -> DescriptorProto | None:
+    """Return the message of a field's values, if the file defines it."""
+    return nested.get(value_field(nested, field).type_name)
+
+
+def _values_message(message: DescriptorProto, field: FieldDescriptorProto) -> DescriptorProto | None:
+    return values_message({each.name: each for each in message.nested_type}, field)
 
 
 class _Message:
@@ -145,6 +190,10 @@ class _Message:
     def __init__(self, name: str, previous: Sequence[DescriptorProto], *, at_root: bool = False) -> None:
         self._made = DescriptorProto(name=name)
         self._previous = previous
+        self._earlier: dict[str, list[tuple[DescriptorProto, FieldDescriptorProto]]] = {}
+        for message in previous:
+            for field in message.field:
+                self._earlier.setdefault(field.json_name, []).append((message, field))
         self._at_root = at_root
         self._properties: frozenset[str] = frozenset()
         self._used = {number for message in previous for number in _numbers(message)}
@@ -170,7 +219,7 @@ class _Message:
             if not (self._at_root and name in ("apiVersion", "kind", "metadata")):
                 self._add(name, inner, is_required=name in required)
         if schema.get(PRESERVE) or schema.get("additionalProperties") is True:
-            others = self._field("otherFields*", _Type("map", *_VALUES[Form.JSON]))
+            others = self._field(OTHER_FIELDS, _Type("map", *_VALUES[Form.JSON]))
             self._add_entry(others, _VALUES[Form.JSON], None)
             _semantics(others).other_fields = True
 
@@ -201,13 +250,14 @@ class _Message:
         )
         if wanted.name:
             field.type_name = wanted.name
-        for message in self._previous:
-            for known in message.field:
-                if known.json_name == name and _type_of(message, known) == wanted:
-                    field.number = known.number
-                    field.name = known.name if self._is_free(known.name, name) else self._new_name(name)
-                    return field
-        field.name = self._new_name(name)
+        earlier = self._earlier.get(name, [])
+        for message, known in earlier:
+            if _type_of(message, known).widened() == wanted.widened():
+                field.number = known.number
+                field.name = known.name if self._is_free(known.name, name) else self._new_name(name)
+                return field
+        kept = next((known.name for _, known in earlier if self._is_free(known.name, name)), "")
+        field.name = kept or self._new_name(name)
         number = _AT_ROOT.get(name, 0) if self._at_root else 0
         if not number or any(number in _numbers(message) for message in self._previous):
             number = max(self._used, default=0) + 1

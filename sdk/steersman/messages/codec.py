@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from google.protobuf.descriptor import Descriptor, EnumDescriptor, FieldDescriptor
 from google.protobuf.message import Message
+from typing_extensions import override
 
 from steersman import kinds
 from steersman.messages import exact_values, older_versions
@@ -190,6 +191,7 @@ def decode(
     *,
     on_unknown: Callable[[DataProblem], None] | None = None,
     is_part: bool = False,
+    keeps_misfits: bool = False,
 ) -> M:
     """Convert plain data to a message.
 
@@ -200,11 +202,12 @@ def decode(
         data: a mapping.
         on_unknown: called with each unknown field; without it, unknown fields are errors.
         is_part: whether it is a part of an object, where `apiVersion` and `kind` are fields like others.
+        keeps_misfits: in a custom kind, keep values of another type as notes, for the schema to judge.
 
     Raises:
         DecodeError: the data is invalid; it lists all errors.
     """
-    decoder = _Decoder(on_unknown)
+    decoder = (_MisfitDecoder if keeps_misfits and _shape(message_class.DESCRIPTOR).is_exact else _Decoder)(on_unknown)
     message = message_class()
     if not isinstance(data, Mapping):
         raise DecodeError([DataProblem((), f"expected a mapping, got {describe(data)}")])
@@ -421,6 +424,40 @@ class _Decoder:
             return int(enum.values_by_name[value].number)
         self.fail(path, f"expected one of {', '.join(enum.values_by_name)}; got {describe(value)}")
         return None
+
+
+class _MisfitDecoder(_Decoder):
+    """Notes a value of the wrong type in the innermost field that contains it."""
+
+    _failures = 0
+
+    @override
+    def fail(self, path: Path, text: str) -> None:
+        self._failures += 1
+        super().fail(path, text)
+
+    @override
+    def field(self, target: Message, field: FieldDescriptor, value: object, path: Path) -> None:
+        failures = self._failures
+        problems = len(self.problems)
+        super().field(target, field, value, path)
+        if (
+            self._failures == failures
+            or not _shape(target.DESCRIPTOR).is_exact
+            or _is_metadata(field)
+            or _holds_other_fields(field)
+        ):
+            return
+        notes = exact_values.notes_of(target)
+        exact = exact_values.joined(field, value, notes[field.number]) if field.number in notes else value
+        try:
+            note = exact_values.misfit_note(exact)
+        except (TypeError, ValueError):
+            return
+        target.ClearField(field.name)
+        notes[field.number] = note
+        self._failures = failures
+        del self.problems[problems:]
 
 
 def _is_metadata(field: FieldDescriptor) -> bool:

@@ -9,6 +9,7 @@ that it can, so typed access and clients that do not know the map keep working:
     ratio: 9007199254740993        9007199254740992.0       9007199254740993
     names: [a, null]               ["a", ""]                {"1":null}
     limits: {a: 1, b: null}        {"a": 1}                 {"b":null}
+    size: 3, and now a string      unset                    =3
     (a required list is missing)   empty                    the empty string
 
 The last row exists because a required list or map without a note is `[]` or `{}`: generated clients cannot say more.
@@ -31,6 +32,8 @@ ABSENT: Final = object()
 """The value of a field that a document lacks."""
 
 EMPTY, MISSING, _NULL = "{}", "", "null"
+# Begins the note for a value of another type, which was stored before the schema changed.
+MISFIT = "="
 # A double holds every whole number up to here.
 WHOLE_MAX = 2**53
 _ENTRY = "SteersmanExactValuesEntry"
@@ -97,6 +100,13 @@ def split(field: FieldDescriptor, value: Any) -> tuple[Any, str | None]:
     return closest, json.dumps({str(key): item for key, item in special.items()}, sort_keys=True, separators=(",", ":"))
 
 
+def misfit_note(value: object) -> str:
+    """Return the note for a value that its field cannot hold. Raises TypeError or ValueError unless it is JSON."""
+    text = json.dumps(value, sort_keys=True, separators=(",", ":"), allow_nan=False, ensure_ascii=False)
+    # Encoding refuses half of a surrogate pair.
+    return MISFIT + text.encode().decode()
+
+
 def joined(field: FieldDescriptor, value: Any, note: str) -> Any:
     """Return the value of a document for a field's plain value and its note. `ABSENT` stands for none, in and out.
 
@@ -105,9 +115,11 @@ def joined(field: FieldDescriptor, value: Any, note: str) -> Any:
     if note in (_NULL, MISSING):
         return value if value is not ABSENT or note == MISSING else None
     try:
-        noted = json.loads(note)
+        noted = json.loads(note.removeprefix(MISFIT))
     except (ValueError, RecursionError):
         return value
+    if note.startswith(MISFIT):
+        return noted if value is ABSENT else value
     held = _held(field)
     if not field.is_repeated:
         return noted if noted is not None and _stands_for(held, value, noted) else value

@@ -180,8 +180,8 @@ async def test_objects_are_protected_while_the_webhook_is_dead(served: Served, a
             version("v1", spec={"type": "object", "properties": {"hostPort": {"type": "integer"}}})
         ).spec.versions[0]
     )
-    with pytest.raises(errors.Invalid, match="but 1 crontabs are stored"):
-        await definitions.apply(changed, field_manager="test", force=True)
+    v1 = client_of(api, await definitions.apply(changed, field_manager="test", force=True), "v1")
+    assert codec.encode(await v1.get("a"))["spec"] == {"hostPort": "a:1"}
     await definitions.delete(changed.metadata.name, dry_run=True)
     assert served.warnings == ["1 crontabs are deleted with their definition"]
 

@@ -8,8 +8,8 @@ import pytest
 from steersman import errors
 from steersman.apiextensions.v1 import CustomResourceDefinition
 from steersman.client import Api
+from steersman.custom_resources.kind import readable_kind
 from steersman.messages import codec
-from steersman.rules.conditions import condition
 from steersman.rules.crd_schema.schema import DEPTH_MAX, FIELDS_MAX, VIOLATIONS_MAX
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
@@ -81,20 +81,6 @@ async def test_invalid_definitions_are_rejected(api: Api, changes: dict[str, Any
     assert text in caught.value.message
 
 
-async def test_stored_fields_keep_their_types(api: Api) -> None:
-    definitions = api.resource(CustomResourceDefinition)
-    tabs = await create(api, definition(version(spec=spec(inner=spec(size=INTEGER)))))
-    await tabs.create(custom(tabs, "a", spec={"inner": {"size": 3}}))
-    retyped = definition(version(spec=spec(inner=spec(size=STRING))))
-    with pytest.raises(errors.Invalid, match=r"spec\.inner\.size: has another type in v1, but 1 crontabs are stored"):
-        await definitions.apply(retyped, field_manager="t", force=True)
-    assert (await tabs.get("a")).spec.inner.size == 3
-    await tabs.delete("a")
-    changed = client_of(api, await definitions.apply(retyped, field_manager="t", force=True))
-    made = await changed.create(custom(changed, "a", spec={"inner": {"size": "3"}}))
-    assert codec.encode(made)["spec"] == {"inner": {"size": "3"}}
-
-
 async def test_versions_show_the_same_objects(api: Api) -> None:
     first = version(spec=spec(a=STRING, b=INTEGER), storage=False)
     second = version("v2", spec=spec(c=STRING, a=STRING))
@@ -141,11 +127,14 @@ async def test_deleting_a_definition_says_how_many_objects_it_takes_along(served
         await tabs.create(custom(tabs, "c"))
 
 
-async def test_a_definition_of_a_built_in_kind_is_stored_and_changes_nothing(api: Api) -> None:
-    wanted = definition(kind="VolumeSnapshot", group="snapshot.storage.k8s.io")
+@pytest.mark.parametrize(("kind", "is_accepted"), [("VolumeSnapshot", True), ("Volumesnapshot", False)])
+async def test_a_definition_of_snapshots_has_no_objects_of_its_own(
+    served: Served, api: Api, kind: str, is_accepted: bool
+) -> None:
+    wanted = definition(kind=kind, group="snapshot.storage.k8s.io")
     wanted.metadata.name = "volumesnapshots.snapshot.storage.k8s.io"
-    made = await api.resource(CustomResourceDefinition).create(wanted)
-    accepted = condition(made, "NamesAccepted")
-    assert accepted is not None
-    assert (accepted.status, "built-in kind" in accepted.message) == ("False", True)
-    assert await api.volumesnapshots.list() == []
+    made = await api.customresourcedefinitions.create(wanted)
+    assert [each.status for each in made.status.conditions] == [str(is_accepted)] * 2
+    assert readable_kind(made) is None
+    await api.customresourcedefinitions.delete(made.metadata.name)
+    assert served.warnings == ["volumesnapshots are built in, and stay without their definition"]

@@ -112,13 +112,13 @@ def _field(message: type[Message], name: str, schema: Schema) -> _Field | None:
     elif has_defaults({key: value for key, value in values.items() if key != "default"}):
         # Protobuf has no type for these values, so they are JSON.
         raw = values
-    present = ("{", "null") if schema.get("nullable") else ("{",)
+    present = ("{", exact_values.MISFIT, *(["null"] if schema.get("nullable") else []))
     return _Field(field.name, codec.is_map(field), field.is_repeated, default, field.number, present, inner, raw)
 
 
 def only_field(message: type[Message], name: str, value: object) -> Message:
     """Return a message that sets one field when it is merged into another message."""
-    made = codec.decode(message, {name: value}, on_unknown=lambda _: None, is_part=True)
+    made = codec.decode(message, {name: value}, on_unknown=lambda _: None, is_part=True, keeps_misfits=True)
     if exact_values.has_notes(made.DESCRIPTOR):
         notes = exact_values.notes_of(made)
         for number in [number for number, note in notes.items() if note == exact_values.MISSING]:

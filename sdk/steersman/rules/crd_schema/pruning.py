@@ -60,7 +60,8 @@ def _prune_noted(message: Message, properties: Mapping[str, Schema]) -> None:
         value = codec.encode_field(message, field)
         schema = properties[field.json_name]
         kept = _without_nulls(value, schema) if value is not exact_values.ABSENT else value
-        if kept != value:
+        # A value that fits must be in its field, where policies and typed clients see it.
+        if kept != value or notes[number].startswith(exact_values.MISFIT):
             _set(message, field, kept)
         else:
             _renew_note(message, field, value)
@@ -77,7 +78,7 @@ def _set(message: Message, field: FieldDescriptor, value: object) -> None:
     message.ClearField(field.name)
     if value is not exact_values.ABSENT:
         message.MergeFrom(only_field(type(message), field.json_name, value))
-    if exact_values.has_notes(message.DESCRIPTOR):
+    elif exact_values.has_notes(message.DESCRIPTOR):
         _renew_note(message, field, value)
 
 

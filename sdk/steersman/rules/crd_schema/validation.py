@@ -128,6 +128,10 @@ def json_schema(schema: Schema, *, is_reduced: bool = False) -> dict[str, Any]:
     for limit, flag in (("minimum", "exclusiveMinimum"), ("maximum", "exclusiveMaximum")):
         if limit not in made:
             made.pop(flag, None)
+    if made.get("type") == "integer" or schema.get(INT_OR_STRING):
+        end = 2**31 if schema.get("format") == "int32" else 2**63
+        made["minimum"] = max(made.get("minimum", -end), -end)
+        made["maximum"] = min(made.get("maximum", end), end - 1)
     if "pattern" in made:
         pattern = made.pop("pattern")
         if _is_known_to_engine(scope_flags(pattern)):

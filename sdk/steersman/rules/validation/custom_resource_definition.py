@@ -10,7 +10,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.timestamp_pb2 import Timestamp
 
 from steersman import kinds
-from steersman._crd_descriptors import proto_file, service_names, status_files
+from steersman._crd_descriptors import field_history, proto_file, service_names, status_files
 from steersman.errors import FieldViolation
 from steersman.rules.crd_schema import paths, schema
 from steersman.rules.defaults.admission import webhook_address
@@ -35,6 +35,11 @@ WEBHOOK, REVIEW_VERSION = "Webhook", "v1"
 # Their reviews have the same fields.
 REVIEW_VERSIONS = (REVIEW_VERSION, "v1beta1")
 _KIND = re.compile(r"[A-Za-z](?:[-A-Za-z0-9]{0,61}[A-Za-z0-9])?")
+# Its kinds are built in here, and custom in Kubernetes.
+SNAPSHOTS = "snapshot.storage.k8s.io"
+_GATEWAYS = "gateway.networking.k8s.io"
+# Kubernetes requires it of the definitions in its own groups.
+_APPROVAL = "api-approved.kubernetes.io"
 VERSIONS_MAX, SELECTABLE_MAX = 30, 8
 
 
@@ -69,28 +74,48 @@ def complete_status(obj: CustomResourceDefinition) -> None:
     if validate(obj):
         return
     spec, status = obj.spec, obj.status
-    files = _files(obj)
-    for version in spec.versions:
-        own = [files[version.name]] if version.name in files else []
-        others = [file for name, file in files.items() if name != version.name]
-        given = [proto_file.numbers_of(version)] if version.schema.field_numbers else []
-        previous = own + others + given
-        files[version.name] = proto_file.proto_file(spec, version.name, schema_of(version), previous)
-    # Files of removed versions stay, because the numbers of their fields must not be used again.
-    status_files.set_files(obj, {name: file.SerializeToString(deterministic=True) for name, file in files.items()})
     stored = next(version.name for version in spec.versions if version.storage)
     if stored not in status.stored_versions:
         status.stored_versions.append(stored)
-    taken = _built_in_kind(spec)
+    taken = built_in_kind(spec)
     now = obj.metadata.creation_timestamp
     if taken is None:
+        _complete_files(obj)
+    else:
+        # Without files, no program takes the objects for custom ones, or deletes them with the definition.
+        status_files.set_files(obj, {})
+    text = "the kind is served" if taken is None else f"{taken} is a built-in kind"
+    if taken is None or (taken.group, taken.kind, taken.plural) == (SNAPSHOTS, spec.names.kind, spec.names.plural):
         status.accepted_names.CopyFrom(spec.names)
         set_condition(status, "NamesAccepted", "True", "NoConflicts", "no conflicts found", now)
-        set_condition(status, "Established", "True", "InitialNamesAccepted", "the kind is served", now)
+        set_condition(status, "Established", "True", "InitialNamesAccepted", text, now)
     else:
-        text = f"{taken} is a built-in kind"
         set_condition(status, "NamesAccepted", "False", "BuiltInKind", text, now)
         set_condition(status, "Established", "False", "BuiltInKind", text, now)
+
+
+def _complete_files(obj: CustomResourceDefinition) -> None:
+    files = _files(obj)
+    before = list(files.values())
+    for version in obj.spec.versions:
+        own = [files[version.name]] if version.name in files else []
+        others = [file for name, file in files.items() if name != version.name]
+        given = [proto_file.numbers_of(version)] if version.schema.field_numbers else []
+        files[version.name] = proto_file.proto_file(obj.spec, version.name, schema_of(version), own + others + given)
+    every = [*before, *files.values()]
+    proto_file.widen_integers([file.message_type[0] for file in every])
+    obj.status.field_history = field_history.extended(obj.status.field_history, every)
+    # Files of removed versions stay, because the numbers of their fields must not be used again.
+    status_files.set_files(obj, {name: file.SerializeToString(deterministic=True) for name, file in files.items()})
+
+
+def is_placeholder(obj: CustomResourceDefinition) -> bool:
+    """Return whether this is a definition of the ingress addon, which gives way to the Gateway API's own."""
+    return (
+        obj.spec.group == _GATEWAYS
+        and _APPROVAL not in obj.metadata.annotations
+        and obj.spec.conversion.strategy != WEBHOOK
+    )
 
 
 def _files(obj: CustomResourceDefinition) -> dict[str, FileDescriptorProto]:
@@ -108,9 +133,10 @@ def number_conflicts(obj: CustomResourceDefinition) -> list[FieldViolation]:
     ]
 
 
-def _built_in_kind(spec: CustomResourceDefinitionSpec) -> kinds.Kind | None:
+def built_in_kind(spec: CustomResourceDefinitionSpec) -> kinds.Kind | None:
+    """Return the built-in kind that has a name of a definition."""
     for kind in kinds.built_in():
-        if kind.group == spec.group and spec.names.kind == kind.kind:
+        if kind.group == spec.group and (spec.names.kind == kind.kind or spec.names.plural == kind.plural):
             return kind
     return None
 
@@ -131,6 +157,7 @@ def set_condition(
 def restore_protos(new: CustomResourceDefinition, old: CustomResourceDefinition) -> None:
     """Restore what clients cannot change in the status, because stored objects depend on it."""
     new.status.protos, new.status.compressed_protos = old.status.protos, old.status.compressed_protos
+    new.status.field_history = old.status.field_history
     new.status.accepted_names.CopyFrom(old.status.accepted_names)
 
 
@@ -261,7 +288,7 @@ def validate_update(new: CustomResourceDefinition, old: CustomResourceDefinition
     if new.spec.names.plural != old.spec.names.plural or new.spec.names.kind != old.spec.names.kind:
         found += violation("spec.names", "plural and kind are immutable")
     present = {version.name for version in new.spec.versions}
-    for name in old.status.stored_versions:
+    for name in new.status.stored_versions:
         if name not in present:
             found += violation(
                 "spec.versions", f"objects are stored as {name}: it must stay until status.storedVersions lacks it"
