@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from steersman import errors
-from steersman.apps.v1.deployment_pb2 import Deployment
+from steersman.apps.v1.deployment_pb2 import Deployment, DeploymentCondition
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
 from steersman.controller.controller import Result
 from steersman.controller.informer import Key
@@ -13,6 +13,7 @@ from steersman.rules.owners import controller_of
 from steersman.rules.workloads.revisions import REVISION
 
 from controllers.deployment import plan as planning
+from controllers.deployment import status
 from controllers.deployment.plan import CreateReplicaSet, DeleteReplicaSet, UpdateReplicaSet
 from controllers.deployment.template import equal_ignoring_hash
 from controllers.ownership.owned_objects import OwnedObjects
@@ -28,7 +29,9 @@ class DeploymentController:
         self._recorder = manager.recorder
         self._clock = manager.clock
         self._deployments = manager.informer(Deployment)
-        self._replica_sets = OwnedObjects(manager, Deployment, ReplicaSet, field_manager=MANAGER, events=False)
+        self._replica_sets = OwnedObjects(
+            manager, Deployment, ReplicaSet, field_manager=MANAGER, events=False, failure_reason=status.CREATE_ERROR
+        )
         manager.reconciler(Deployment, owns=[ReplicaSet], watches={ReplicaSet: self._replica_sets.adopters})(
             self.reconcile
         )
@@ -41,17 +44,30 @@ class DeploymentController:
         deployment = Deployment()
         deployment.CopyFrom(seen)
         replica_sets = await self._replica_sets.claim(deployment)
+        creation = None
         for action in planning.plan(deployment, replica_sets):
             match action:
                 case CreateReplicaSet(replica_set):
-                    if not await self._create(deployment, replica_set):
-                        return None
+                    try:
+                        if not await self._create(deployment, replica_set):
+                            return None
+                    except (errors.Forbidden, errors.Exhausted, errors.Invalid, errors.FailedPrecondition) as error:
+                        refusal = status.not_created(replica_set.metadata.name, error.message)
+                        await self._update_status(deployment, replica_sets, refusal)
+                        raise
+                    creation = status.created(replica_set.metadata.name)
+                    replica_sets = [*replica_sets, replica_set]
                 case UpdateReplicaSet(replica_set, was):
                     await self._update(deployment, replica_set, was)
                 case DeleteReplicaSet(replica_set):
                     await self._replica_sets.delete(deployment, [replica_set])
-        wanted, look_again_s = planning.status(deployment, replica_sets, self._clock.now())
         await self._annotate_revision(deployment, replica_sets)
+        return await self._update_status(deployment, replica_sets, creation)
+
+    async def _update_status(
+        self, deployment: Deployment, replica_sets: list[ReplicaSet], creation: DeploymentCondition | None
+    ) -> Result:
+        wanted, look_again_s = status.status(deployment, replica_sets, self._clock.now(), creation)
         await write_status(self._api.deployments, deployment, wanted, field_manager=MANAGER)
         return Result(requeue_after_s=look_again_s)
 

@@ -1,16 +1,14 @@
-"""Plans the ReplicaSets of a Deployment, their sizes during a rollout, and its status."""
+"""Plans the ReplicaSets of a Deployment, and their sizes during a rollout."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
 
-from steersman.apps.v1.deployment_pb2 import Deployment, DeploymentCondition, DeploymentStatus
+from steersman.apps.v1.deployment_pb2 import Deployment
 from steersman.apps.v1.replica_set_pb2 import ReplicaSet
-from steersman.clock import from_timestamp, to_timestamp
-from steersman.rules.conditions import condition
+from steersman.clock import from_timestamp
 from steersman.rules.workloads.int_or_string import scaled_value
 from steersman.rules.workloads.revisions import HISTORY, REVISION, revision_of
 
@@ -25,9 +23,6 @@ REPLICAS_MAX = 2**31 - 1
 _INT32 = re.compile(r"[0-9]{1,10}")
 # Annotations of the Deployment that its ReplicaSets do not get.
 _OWN_ANNOTATIONS = frozenset({REVISION, HISTORY, DESIRED, MAXIMUM, "kubectl.kubernetes.io/last-applied-configuration"})
-
-# Conditions of this controller. Those of other writers are preserved.
-_CONDITIONS = ("Available", "Progressing", "ReplicaFailure")
 
 
 @dataclass(frozen=True)
@@ -114,7 +109,12 @@ def plan(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> list[Act
     old = [rs for rs in _oldest_first(replica_sets) if rs is not new]
     revision = max((revision_of(rs) for rs in old), default=0) + 1
     if deployment.spec.paused or _is_scaling(deployment, replica_sets):
-        return _scale_in_proportion(deployment, new, old)
+        steps = _scale_in_proportion(deployment, new, old)
+        if not steps and new is not None:
+            steps = _write(deployment, new, new.spec.replicas, revision)
+        # Without a ReplicaSet of the template, the last one is needed to scale up from 0.
+        needed = _latest(new, old)
+        return steps or [each for each in _clean_up(deployment, old) if each.replica_set is not needed]
     if deployment.spec.strategy.type == "Recreate":
         steps = _recreate(deployment, new, old, revision)
     else:
@@ -122,6 +122,11 @@ def plan(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> list[Act
     # A stuck rollout keeps the history, which it needs for a rollback.
     is_complete = new is not None and new.status.available_replicas >= deployment.spec.replicas
     return steps or (_clean_up(deployment, old) if is_complete else [])
+
+
+def _latest(new: ReplicaSet | None, old: Sequence[ReplicaSet]) -> ReplicaSet | None:
+    """Return the ReplicaSet of the last rollout. A paused Deployment may have none of its template."""
+    return new or max(reversed(old), key=revision_of, default=None)
 
 
 def _is_scaling(deployment: Deployment, replica_sets: Sequence[ReplicaSet]) -> bool:
@@ -144,6 +149,7 @@ def _make(deployment: Deployment, replicas: int, revision: int) -> ReplicaSet:
     made.metadata.labels.update(made.spec.template.metadata.labels)
     made.spec.replicas = replicas
     _annotate(made, deployment, revision)
+    _annotate_size(made, deployment)
     return made
 
 
@@ -162,7 +168,6 @@ def _annotate(replica_set: ReplicaSet, deployment: Deployment, revision: int) ->
         earlier = annotations[HISTORY].split(",") if HISTORY in annotations else []
         annotations[HISTORY] = ",".join([*earlier, str(before)][-HISTORY_MAX:])
     annotations[REVISION] = str(revision)
-    _annotate_size(replica_set, deployment)
 
 
 def _annotate_size(replica_set: ReplicaSet, deployment: Deployment) -> None:
@@ -176,10 +181,10 @@ def _write(deployment: Deployment, replica_set: ReplicaSet, replicas: int, revis
     changed = ReplicaSet()
     changed.CopyFrom(replica_set)
     changed.spec.replicas = replicas
-    changed.spec.min_ready_seconds = deployment.spec.min_ready_seconds
     if revision:
+        changed.spec.min_ready_seconds = deployment.spec.min_ready_seconds
         _annotate(changed, deployment, max(revision, revision_of(replica_set)))
-    else:
+    if replicas != replica_set.spec.replicas or _is_scaling(deployment, [replica_set]):
         _annotate_size(changed, deployment)
     return [] if changed == replica_set else [UpdateReplicaSet(changed, replica_set.spec.replicas)]
 
@@ -258,7 +263,8 @@ def _scale_in_proportion(deployment: Deployment, new: ReplicaSet | None, old: Se
     limits = bounds(deployment)
     active = [rs for rs in (*old, *([new] if new is not None else [])) if rs.spec.replicas > 0]
     if not active:
-        return _write(deployment, new, limits.replicas) if new is not None else []
+        latest = _latest(new, old)
+        return _write(deployment, latest, limits.replicas) if latest is not None else []
     if len(active) == 1:
         return _write(deployment, active[0], limits.replicas)
     if new is not None and new.status.available_replicas >= limits.replicas and new.spec.replicas == limits.replicas:
@@ -274,7 +280,7 @@ def _scale_in_proportion(deployment: Deployment, new: ReplicaSet | None, old: Se
     wanted: dict[str, int] = {}
     for rs in ordered:
         before = _size_before(rs, limits)
-        share = round(rs.spec.replicas * allowed / before) - rs.spec.replicas if before else 0
+        share = int(rs.spec.replicas * allowed / before + 0.5) - rs.spec.replicas if before else 0
         share = max(min(share, left), 0) if left > 0 else min(max(share, left), 0)
         wanted[rs.metadata.name] = rs.spec.replicas + share
         left -= share
@@ -285,120 +291,6 @@ def _scale_in_proportion(deployment: Deployment, new: ReplicaSet | None, old: Se
 
 def _clean_up(deployment: Deployment, old: Sequence[ReplicaSet]) -> list[Action]:
     """Delete the oldest ReplicaSets beyond the history limit that have no pods."""
-    idle = [
-        rs
-        for rs in sorted(old, key=revision_of)
-        if not rs.spec.replicas and not rs.status.replicas and not rs.metadata.HasField("deletion_timestamp")
-    ]
-    excess = len(idle) - deployment.spec.revision_history_limit
-    return [DeleteReplicaSet(rs) for rs in idle[: max(0, excess)]]
-
-
-# --- status ---------------------------------------------------------------------------------------------------------
-
-
-def status(
-    deployment: Deployment, replica_sets: Sequence[ReplicaSet], now: datetime
-) -> tuple[DeploymentStatus, float | None]:
-    """Return the observed status, and the seconds after which it changes without an event."""
-    new = newest_replica_set(deployment, replica_sets)
-    limits = bounds(deployment)
-    total = sum(rs.status.replicas for rs in replica_sets)
-    available = sum(rs.status.available_replicas for rs in replica_sets)
-    result = DeploymentStatus(
-        observed_generation=deployment.metadata.generation,
-        replicas=total,
-        updated_replicas=new.status.replicas if new is not None else 0,
-        ready_replicas=sum(rs.status.ready_replicas for rs in replica_sets),
-        available_replicas=available,
-        unavailable_replicas=max(0, _total(replica_sets) - available),
-        terminating_replicas=sum(rs.status.terminating_replicas for rs in replica_sets),
-    )
-    if deployment.status.HasField("collision_count"):
-        result.collision_count = deployment.status.collision_count
-    enough = available >= limits.least
-    _set_condition(
-        result,
-        deployment,
-        "Available",
-        "True" if enough else "False",
-        "MinimumReplicasAvailable" if enough else "MinimumReplicasUnavailable",
-        f"Deployment has {'' if enough else 'no '}minimum availability.",
-        now,
-    )
-    look_again_s = _progress(result, deployment, new, replica_sets, now)
-    failure = next((c for rs in replica_sets if (c := condition(rs, "ReplicaFailure")) is not None), None)
-    if failure is not None:
-        _set_condition(result, deployment, "ReplicaFailure", failure.status, failure.reason, failure.message, now)
-    result.conditions.extend(each for each in deployment.status.conditions if each.type not in _CONDITIONS)
-    return result, look_again_s
-
-
-def _set_condition(
-    result: DeploymentStatus,
-    deployment: Deployment,
-    name: str,
-    value: str,
-    reason: str,
-    message: str,
-    now: datetime,
-    *,
-    touched: bool = False,
-) -> None:
-    known = condition(deployment, name)
-    stamp = to_timestamp(now, whole_seconds=True)
-    made = DeploymentCondition(type=name, status=value, reason=reason, message=message)
-    kept = known is not None and known.status == value
-    made.last_transition_time.CopyFrom(known.last_transition_time if known is not None and kept else stamp)
-    unchanged = kept and known is not None and known.reason == reason and not touched
-    made.last_update_time.CopyFrom(known.last_update_time if known is not None and unchanged else stamp)
-    if known is not None and unchanged:
-        made.message = known.message
-    result.conditions.append(made)
-
-
-def is_complete(deployment: Deployment, result: DeploymentStatus) -> bool:
-    """Return whether all replicas are updated and available and no old ones are left."""
-    wanted = deployment.spec.replicas
-    return bool(
-        result.updated_replicas == wanted
-        and result.replicas == wanted
-        and result.available_replicas == wanted
-        and result.observed_generation >= deployment.metadata.generation
-    )
-
-
-def _progress(
-    result: DeploymentStatus,
-    deployment: Deployment,
-    new: ReplicaSet | None,
-    replica_sets: Sequence[ReplicaSet],
-    now: datetime,
-) -> float | None:
-    known = condition(deployment, "Progressing")
-    name = new.metadata.name if new is not None else ""
-    if deployment.spec.paused:
-        _set_condition(result, deployment, "Progressing", "Unknown", "DeploymentPaused", "Deployment is paused", now)
-        return None
-    if is_complete(deployment, result):
-        text = f'ReplicaSet "{name}" has successfully progressed.'
-        _set_condition(result, deployment, "Progressing", "True", "NewReplicaSetAvailable", text, now)
-        return None
-    was = deployment.status
-    moved = (
-        result.updated_replicas > was.updated_replicas
-        or (result.replicas - result.updated_replicas) < (was.replicas - was.updated_replicas)
-        or result.ready_replicas > was.ready_replicas
-        or result.available_replicas > was.available_replicas
-    )
-    if known is None or moved or known.reason in ("NewReplicaSetAvailable", "DeploymentPaused"):
-        text = f'ReplicaSet "{name}" is progressing.' if name else "Deployment is progressing."
-        _set_condition(result, deployment, "Progressing", "True", "ReplicaSetUpdated", text, now, touched=moved)
-        return float(deployment.spec.progress_deadline_seconds)
-    due = from_timestamp(known.last_update_time) + timedelta(seconds=deployment.spec.progress_deadline_seconds)
-    if due <= now or known.reason == "ProgressDeadlineExceeded":
-        text = f'ReplicaSet "{name}" has timed out progressing.'
-        _set_condition(result, deployment, "Progressing", "False", "ProgressDeadlineExceeded", text, now)
-        return None
-    _set_condition(result, deployment, "Progressing", known.status, known.reason, known.message, now)
-    return (due - now).total_seconds() + 0.01
+    history = [rs for rs in sorted(old, key=revision_of) if not rs.metadata.HasField("deletion_timestamp")]
+    excess = max(0, len(history) - deployment.spec.revision_history_limit)
+    return [DeleteReplicaSet(rs) for rs in history[:excess] if not rs.spec.replicas and not rs.status.replicas]

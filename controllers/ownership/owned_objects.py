@@ -59,6 +59,7 @@ class OwnedObjects(Generic[O, M]):
         field_manager: str,
         events: bool = True,
         finalizer: str = "",
+        failure_reason: str = "FailedCreate",
     ) -> None:
         """Use the manager's informers.
 
@@ -69,6 +70,7 @@ class OwnedObjects(Generic[O, M]):
             field_manager: the controller's name, for field ownership.
             events: record every creation and deletion as an event of the owner.
             finalizer: finalizer of created and adopted objects, which `remove_finalizer` removes; empty: none.
+            failure_reason: reason of the event for an object that was refused.
         """
         self._recorder = manager.recorder
         self._owner_kind = kinds.of(owner)
@@ -79,6 +81,7 @@ class OwnedObjects(Generic[O, M]):
         self._field_manager = field_manager
         self._events = events
         self._finalizer = finalizer
+        self._failure_reason = failure_reason
         self._owners.add_index(BY_UID, uid_of)
         self._owners.add_index(BY_NAMESPACE, namespace_of)
         self._expectations: Expectations[M] = Expectations(lambda uid: bool(self._owners.shared.by_index(BY_UID, uid)))
@@ -218,7 +221,7 @@ class OwnedObjects(Generic[O, M]):
             if not obj.metadata.name:
                 name = re.escape(obj.metadata.generate_name)
                 error.message = re.sub(f"({name})[a-z0-9]+", r"\1*", error.message)
-            self._recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error.message}")
+            self._recorder.event(owner, "Warning", self._failure_reason, f"Error creating: {error.message}")
             raise
         self._expectations.written(owner.metadata.uid, created)
         log.debug("created object", kind=kind.kind, name=created.metadata.name, owner=owner.metadata.name)

@@ -11,6 +11,7 @@ from steersman.rules.defaults import workload
 
 from controllers.deployment import plan as planning
 from controllers.deployment.plan import CreateReplicaSet, DeleteReplicaSet, UpdateReplicaSet
+from controllers.deployment.status import status as status_of
 from controllers.deployment.template import equal_ignoring_hash, without_hash
 from controllers.ownership.template import hash_of
 
@@ -236,19 +237,19 @@ def test_conditions_tell_of_progress_and_of_its_end() -> None:
     def reasons() -> dict[str, str]:
         return {c.type: c.reason for c in wanted.status.conditions}
 
-    status, again_s = planning.status(wanted, [old, new], NOW)
+    status, again_s = status_of(wanted, [old, new], NOW)
     wanted.status.CopyFrom(status)
     assert reasons() == {"Available": "MinimumReplicasAvailable", "Progressing": "ReplicaSetUpdated"}
-    assert again_s == 600
-    status, again_s = planning.status(wanted, [old, new], NOW + timedelta(seconds=100))
+    assert again_s == pytest.approx(600, abs=0.1)
+    status, again_s = status_of(wanted, [old, new], NOW + timedelta(seconds=100))
     assert again_s == pytest.approx(500, abs=1)
     wanted.status.CopyFrom(status)
-    status, _ = planning.status(wanted, [old, new], NOW + timedelta(seconds=601))
+    status, _ = status_of(wanted, [old, new], NOW + timedelta(seconds=601))
     wanted.status.CopyFrom(status)
     assert reasons()["Progressing"] == "ProgressDeadlineExceeded"
     done = replica_set(wanted, "b:1", 3, revision=2)
     old.status.replicas = old.status.available_replicas = 0
-    status, again_s = planning.status(wanted, [old, done], NOW + timedelta(seconds=700))
+    status, again_s = status_of(wanted, [old, done], NOW + timedelta(seconds=700))
     wanted.status.CopyFrom(status)
     assert reasons()["Progressing"] == "NewReplicaSetAvailable"
     assert again_s is None
@@ -258,7 +259,7 @@ def test_conditions_of_others_stay_in_the_status() -> None:
     wanted = deployment(1)
     wanted.status.conditions.add(type="example.org/Audited", status="True", reason="Seen")
     wanted.status.conditions.add(type="ReplicaFailure", status="True")
-    status, _ = planning.status(wanted, [], NOW)
+    status, _ = status_of(wanted, [], NOW)
     assert sorted(each.type for each in status.conditions) == ["Available", "Progressing", "example.org/Audited"]
 
 
@@ -266,5 +267,39 @@ def test_conditions_of_others_stay_in_the_status() -> None:
 def test_a_recreated_deployment_is_available_only_with_all_pods(available: int, status: str) -> None:
     wanted = deployment(2, "a:1")
     wanted.spec.strategy = {"type": "Recreate"}
-    found, _ = planning.status(wanted, [replica_set(wanted, "a:1", 2, available)], NOW)
+    found, _ = status_of(wanted, [replica_set(wanted, "a:1", 2, available)], NOW)
     assert {each.type: each.status for each in found.conditions}["Available"] == status
+
+
+def test_a_stale_annotation_of_the_desired_replicas_does_not_block_a_rollout() -> None:
+    wanted = deployment(2, "b:1")
+    old = replica_set(wanted, "a:1", 2)
+    old.metadata.annotations[planning.DESIRED] = "3"
+    [repair] = planning.plan(wanted, [old])
+    assert decided(planning.plan(wanted, [repair.replica_set])) == [("create", "b:1", 1)]
+
+
+def test_a_paused_deployment_scales_its_last_revision_up_from_zero() -> None:
+    wanted = deployment(2, "c:1")
+    wanted.spec.paused = True
+    sets = [replica_set(wanted, "a:1", 0, revision=3), replica_set(wanted, "b:1", 0, revision=2)]
+    assert decided(planning.plan(wanted, sets)) == [("scale", "a:1", 2)]
+
+
+@pytest.mark.parametrize(
+    ("before", "is_paused", "after"),
+    [
+        ("NewReplicaSetAvailable", False, "NewReplicaSetAvailable"),
+        ("DeploymentPaused", False, "DeploymentResumed"),
+        ("DeploymentResumed", False, "ProgressDeadlineExceeded"),
+        ("ProgressDeadlineExceeded", True, "ProgressDeadlineExceeded"),
+        ("ReplicaSetCreateError", False, "FoundNewReplicaSet"),
+    ],
+)
+def test_the_reason_of_progressing_after_a_long_time_with_an_unready_pod(before, is_paused, after) -> None:
+    wanted = deployment(2)
+    wanted.spec.paused = is_paused
+    sets = [replica_set(wanted, "a:1", 2, 1)]
+    wanted.status.CopyFrom(status_of(wanted, sets, NOW)[0])
+    wanted.status.conditions[1].reason = before
+    assert status_of(wanted, sets, NOW + timedelta(days=1))[0].conditions[1].reason == after

@@ -7,6 +7,7 @@ from steersman.client import Api
 from tests.apiserver import access
 from tests.apiserver.access import asking
 from tests.apiserver.objects import config_map, pod
+from tests.support.apiserver.manifests import web
 from tests.support.eventually import eventually
 
 
@@ -39,3 +40,14 @@ async def test_what_goes_or_ends_is_given_back(running: Api) -> None:
     await becomes(pods="1", requests_cpu="100m")
     await running.configmaps.delete("before")
     await becomes(configmaps="0")
+
+
+async def test_a_deployment_reports_that_a_quota_refuses_its_replica_set(running: Api) -> None:
+    await running.resourcequotas.apply(
+        {"metadata": {"name": "none"}, "spec": {"hard": {"count/replicasets.apps": "0"}}}, field_manager="test"
+    )
+    await running.resourcequotas.wait("none", lambda found: bool(found.status.hard), timeout_s=30)
+    await running.deployments.apply(web(), field_manager="test")
+    await running.deployments.wait(
+        "web", lambda found: "ReplicaSetCreateError" in [each.reason for each in found.status.conditions], timeout_s=30
+    )
