@@ -9,6 +9,7 @@ from steersman.errors import FieldViolation
 from steersman.rules.defaults import job as defaulting
 from steersman.rules.validation.workloads import job as validation
 from steersman.rules.validation.workloads import job_status
+from steersman.rules.workloads.templates import keep_zero_values
 from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
@@ -44,6 +45,10 @@ class JobStrategy(Strategy[Job]):
                 labels[label] = value
         if validation.UID_LABEL not in spec.selector.match_labels:
             spec.selector.match_labels[validation.UID_LABEL] = uid
+
+    @override
+    def prepare_update(self, new: Job, old: Job) -> None:
+        keep_zero_values(new.spec.template.spec, old.spec.template.spec)
 
     @override
     def validate(self, obj: Job) -> list[FieldViolation]:

@@ -12,6 +12,7 @@ from steersman.rules.defaults import pod as defaulting
 from steersman.rules.pods.qos import qos_class
 from steersman.rules.services.ip_families import IPV4
 from steersman.rules.validation.pods import pod as validation
+from steersman.rules.workloads.templates import keep_zero_values
 from typing_extensions import override
 
 from apiserver.authz.graph import references_of
@@ -71,6 +72,11 @@ class PodStrategy(Strategy[Pod]):
     @override
     def prepare_status_update(self, new: Pod, old: Pod) -> None:
         new.status.qos_class = old.status.qos_class
+
+    @override
+    def prepare_update(self, new: Pod, old: Pod) -> None:
+        if new.spec != old.spec:
+            keep_zero_values(new.spec, old.spec)
 
     @override
     def validate(self, obj: Pod) -> list[FieldViolation]:

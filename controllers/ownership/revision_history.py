@@ -11,9 +11,10 @@ from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.controller.manager import Manager
 from steersman.resource import ResourceClient
 from steersman.rules.owners import controller_of
+from steersman.rules.workloads.revision_data import data_of
 
 from controllers.ownership.owned_objects import OwnedObjects
-from controllers.ownership.revisions import data_of, find, new_revision, oldest_first, surplus
+from controllers.ownership.revisions import find, new_revision, oldest_first, surplus
 
 if TYPE_CHECKING:
     from controllers.ownership.kinds import RevisionOwner

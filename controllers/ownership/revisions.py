@@ -6,14 +6,13 @@ revisions 1: web:1, 2: web:2        template web:1  ->  renumber revision 1 to 3
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.core.v1.pod_pb2 import PodTemplateSpec
-from steersman.messages import codec
 from steersman.rules.defaults.pod import pod_spec
+from steersman.rules.workloads.revision_data import data_of, template_in
 from steersman.rules.workloads.templates import is_stored_form
 
 from controllers.ownership.template import hash_of, named_by_hash
@@ -26,24 +25,15 @@ REVISION_LABEL, HASH_LABEL = "controller-revision-hash", "controller.kubernetes.
 LABEL_CHARACTERS_MAX = 63
 
 
-def data_of(template: PodTemplateSpec) -> bytes:
-    """Return the content of a revision: a patch that replaces the template, as Kubernetes stores it."""
-    data = {"spec": {"template": {**codec.encode(template), "$patch": "replace"}}}
-    return json.dumps(data, sort_keys=True, separators=(",", ":")).encode()
-
-
 def template_of(revision: ControllerRevision) -> PodTemplateSpec:
     """Return the template of a revision, with current defaults.
 
     Raises:
         ValueError: the revision was written by another program, and contains no template.
     """
-    try:
-        template = json.loads(revision.data.raw)["spec"]["template"]
-        template.pop("$patch", None)
-        decoded = codec.decode(PodTemplateSpec, template, on_unknown=lambda _problem: None)
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-        raise ValueError(f"controllerrevision/{revision.metadata.name} contains no pod template") from error
+    decoded = template_in(revision.data.raw)
+    if decoded is None:
+        raise ValueError(f"controllerrevision/{revision.metadata.name} contains no pod template")
     pod_spec(decoded.spec)
     return decoded
 
@@ -78,7 +68,8 @@ def new_revision(owner: RevisionOwner, number: int) -> ControllerRevision:
     revision = ControllerRevision(revision=number)
     revision.metadata.name = named_by_hash(owner.metadata.name, name_hash)
     revision.metadata.labels.update(template.metadata.labels)
-    revision.metadata.labels[REVISION_LABEL] = revision.metadata.labels[HASH_LABEL] = name_hash
+    revision.metadata.labels.pop(REVISION_LABEL, None)
+    revision.metadata.labels[REVISION_LABEL if owner.DESCRIPTOR.name == "DaemonSet" else HASH_LABEL] = name_hash
     revision.metadata.annotations.update(owner.metadata.annotations)
     revision.data.raw = data_of(template)
     return revision

@@ -198,7 +198,6 @@ def test_the_revision_of_another_program_replaces_no_pods() -> None:
         before = {pod.metadata.uid for pod in await api.pods.list()}
         [revision] = await api.controllerrevisions.list()
         # As the controller of Kubernetes writes it.
-        del revision.metadata.labels["controller.kubernetes.io/hash"]
         await api.controllerrevisions.update(revision)
         await asyncio.sleep(600)
         assert {pod.metadata.uid for pod in await api.pods.list()} == before

@@ -109,6 +109,8 @@ def _table(descriptor: Descriptor) -> tuple[dict[FieldDescriptor, tuple[str, Con
         rows[field] = ("" if codec.is_inline(field) else field.json_name, _of_field(field))
         if codec.semantics(field).always or field in structs_of(descriptor):
             empty[field.json_name] = _empty_value(field)
+    if descriptor.name == "ResourceFieldSelector":
+        empty["divisor"] = "0"
     return rows, empty
 
 

@@ -10,12 +10,13 @@ import orjson
 from google.protobuf.message import Message
 from steer.columns import registry as columns
 from steersman._yaml import text
+from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.kinds import Kind
 from steersman.messages import codec
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
-from addons.kube_api.encoding import json_form, wire
+from addons.kube_api.encoding import json_form, revisions, wire
 from addons.kube_api.encoding.bodies import JSON, PROTOBUF, YAML
 from addons.kube_api.encoding.json_form import Document
 from addons.kube_api.encoding.status import Failure, Status
@@ -85,14 +86,14 @@ class Representation:
             version = metadata_of(raw).resource_version
             return self._text(self._table([raw], {"resourceVersion": version}))
         if self.media_type == PROTOBUF:
-            return wire.wrap(*self._type, _only_metadata(raw) if self.view else raw)
+            return wire.wrap(*self._type, self._message(raw))
         return self._text(self._typed(raw))
 
     def of_list(self, items: Sequence[bytes], metadata: ListMeta) -> bytes:
         """Return the body for a list."""
         api_version, kind = self._type
         if self.media_type == PROTOBUF:
-            parts = (wire.field(_ITEMS, _only_metadata(raw) if self.view else raw) for raw in items)
+            parts = (wire.field(_ITEMS, self._message(raw)) for raw in items)
             head = wire.field(_METADATA, metadata.SerializeToString())
             return wire.wrap(api_version, f"{kind}List", b"".join((head, *parts)))
         if self.view == TABLE:
@@ -141,7 +142,14 @@ class Representation:
     def _whole(self, raw: bytes) -> Document:
         return {"kind": self.objects.kind, "apiVersion": self.objects.api_version, **self._fields(raw)}
 
+    def _message(self, raw: bytes) -> bytes:
+        if self.view:
+            return _only_metadata(raw)
+        return revisions.in_go_form(raw) if self.objects.message is ControllerRevision else raw
+
     def _fields(self, raw: bytes) -> Document:
+        if self.objects.message is ControllerRevision:
+            return revisions.document(raw)
         obj = self.objects.message.FromString(raw)
         return codec.encode(obj) if self.objects.is_custom else json_form.encode(obj)
 
