@@ -149,6 +149,7 @@ class _Application:
             managers.forget_updaters(metadata, self.writer, tracker.desired_fields(obj))
         last = manifest.stored_names(managers.own_fields(metadata, self.writer), obj.DESCRIPTOR.full_name)
         protected = managers.protected_fields(metadata, self.writer, declarative=self._is_declarative)
+        protected |= self._scaled_replicas(obj)
         autoscaled = await self._autoscaled_replicas(obj, last)
 
         entries = list(metadata.managed_fields)
@@ -160,6 +161,17 @@ class _Application:
         if autoscaled:
             paths.set_at(autoscaled, new, paths.value_at(autoscaled, obj))
         return new
+
+    def _scaled_replicas(self, obj: ApiObject) -> FieldSet:
+        """Return the field of the replicas if another writer has set their current number.
+
+        Taking it out of the manifest hands the count over, and must not scale a running workload down to 1.
+        """
+        scale = self.steps.strategy.scale_fields(obj.DESCRIPTOR) if self._is_declarative else None
+        if scale is None:
+            return frozenset()
+        of_others = managers.protected_fields(obj.metadata, self.writer, declarative=False)
+        return of_others & {tuple(f"f:{name}" for name in scale.spec)}
 
     async def _autoscaled_replicas(self, obj: ApiObject, last: FieldSet) -> tuple[str, ...]:
         """Return the path of the replicas if an autoscaler controls them and the manifest would change them."""

@@ -177,6 +177,13 @@ async def test_empty_values_leave_what_the_cluster_has_assigned(api):
         assert await apply(client, manifest) == later
 
 
+async def test_replicas_that_leave_the_manifest_stay_if_they_were_scaled(api):
+    await apply(api.deployments, web(replicas=2))
+    await api.deployments.scale("web", 5)
+    for manifest, replicas in ((web(), 5), (web(), 5), (web(replicas=2), 2), (web(), 1)):
+        assert (await apply(api.deployments, manifest)).spec.replicas == replicas
+
+
 async def test_an_autoscaler_keeps_its_replicas(api, served):
     await apply(api.deployments, web(replicas=1))
     target = {"api_version": "apps/v1", "kind": "Deployment", "name": "web"}
