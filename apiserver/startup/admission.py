@@ -8,6 +8,7 @@ from steersman.clock import Clock
 
 from apiserver.admission.apiserver_leases import ApiserverLeases
 from apiserver.admission.certificates import CertificateRequests, PodCertificates
+from apiserver.admission.chart_releases import ChartReleases
 from apiserver.admission.claim_resize import ClaimResize
 from apiserver.admission.custom_resource_definitions import CustomResourceDefinitions
 from apiserver.admission.default_ingress_class import DefaultIngressClass
@@ -87,6 +88,7 @@ def admission_plugins(
         PodCertificates(authorizer, clock),
         ExternalIPs(authorizer),
         IngressSecrets(),
+        ChartReleases(registries["steersman.core.v1.Secrets"]),
         NamespaceTenants(authorizer, namespaces, caches, storage),
         ApiserverLeases(authorizer),
         ClaimResize(registries["steersman.storage.v1.StorageClasses"]),

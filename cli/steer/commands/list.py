@@ -27,11 +27,14 @@ Examples:
 @click.pass_context
 def command(ctx: click.Context, namespace: str | None, all_namespaces: bool, fmt: str | None) -> None:
     """List releases: the charts that were installed with steer install."""
-    from steer.helm import release_history
+    from steer.helm import helm_releases, release_history
     from steer.helm.release import Release, columns_of, to_data
 
     async def work(api: Api) -> list[Release]:
-        return await release_history.newest(api, "" if all_namespaces else api.namespace)
+        scope = "" if all_namespaces else api.namespace
+        if of_helm := await helm_releases.names(api, scope):
+            print_note(f"installed by helm, see helm list: {', '.join(map('/'.join, of_helm))}")
+        return await release_history.newest(api, scope)
 
     found = session.run(ctx, namespace, work)
     if fmt == "name":

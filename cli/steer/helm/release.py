@@ -13,12 +13,15 @@ from typing import Any
 from steersman._base import formats
 from steersman.clock import from_timestamp
 from steersman.core.v1.secret_pb2 import Secret
+from steersman.rules import chart_releases
 
 from steer.columns.cells import duration
 from steer.errors import USAGE, CommandError
 
 SECRET_TYPE = "steersman.io/release"
-NAME, REVISION, STATUS = "steersman.io/release", "steersman.io/release-revision", "steersman.io/release-status"
+NAME = chart_releases.NAME_LABEL
+REVISION = "steersman.io/release-revision"
+STATUS = "steersman.io/release-status"
 # States of a revision. A change that was interrupted may leave `pending`.
 PENDING, DEPLOYED, SUPERSEDED, FAILED, UNINSTALLING = "pending", "deployed", "superseded", "failed", "uninstalling"
 VERSION_KEY = "formatVersion"
@@ -93,7 +96,7 @@ def to_secret(release: Release) -> Secret:
     }
     return Secret(
         metadata={
-            "name": f"release.{release.name}.v{release.revision}",
+            "name": f"{chart_releases.secret_prefix(release.name)}{release.revision}",
             "namespace": release.namespace,
             "labels": {NAME: release.name, REVISION: str(release.revision), STATUS: release.status},
         },

@@ -10,6 +10,7 @@ from steersman import errors
 from steersman.client import Api
 
 from steer.errors import NOT_FOUND, CommandError
+from steer.helm import helm_releases
 from steer.helm.release import DEPLOYED, FAILED, NAME, STATUS, SUPERSEDED, Release, from_secret, to_secret
 
 # Older revisions are deleted.
@@ -17,8 +18,14 @@ REVISIONS_MAX = 10
 
 
 async def read(api: Api, name: str) -> list[Release]:
-    """Return the revisions of a release, oldest first; empty if there is none."""
+    """Return the revisions of a release, oldest first; empty if there is none.
+
+    Raises:
+        CommandError: the release belongs to Helm.
+    """
     found = await api.secrets.list(namespace=api.namespace, label_selector={NAME: name})
+    if not found:
+        await helm_releases.refuse(api, name)
     return sorted(map(from_secret, found), key=lambda each: each.revision)
 
 

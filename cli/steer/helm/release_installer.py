@@ -177,6 +177,13 @@ class Installer:
             owner = release_objects.owner_of(live)
             if owner and not release_objects.is_owned(live, release):
                 raise CommandError(f"belongs to {owner}; uninstall that one, or give this chart other names")
+            if (
+                owner
+                and release.revision == 1
+                and release_objects.is_of_helm(live)
+                and not self._options.take_ownership
+            ):
+                raise CommandError("was installed by helm; make it part of this release with --take-ownership")
             if not owner and not self._options.take_ownership:
                 raise CommandError(
                     "exists and belongs to no release; delete it, or make it part of this one with --take-ownership"

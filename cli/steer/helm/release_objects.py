@@ -98,6 +98,11 @@ def is_owned(live: Object, release: Release) -> bool:
     return (annotations.get(OWNER), annotations.get(OWNER_NAMESPACE)) == (release.name, release.namespace)
 
 
+def is_of_helm(live: Object) -> bool:
+    """Return whether Helm or Flux has written an object. They may store their releases anywhere."""
+    return any(entry.manager in ("helm", "helm-controller") for entry in live.metadata.managed_fields)
+
+
 def is_kept(live: Any) -> bool:
     """Return whether an object stays when its release no longer has it.
 
