@@ -104,7 +104,7 @@ class ControllerSettings:
 
 NAME = "kube-controller-manager"
 # Kinds without relevant owner references, which change often.
-_NOT_COLLECTED = frozenset({"Event", "Lease"})
+_NOT_COLLECTED = frozenset({"Event"})
 
 
 Setup = Callable[[Manager, ControllerSettings], object]

@@ -57,7 +57,7 @@ class GarbageCollector:
         """Collect the objects of a kind."""
         self._informers[kind.service], self._kinds[kind.service] = informer, kind
         self._services[kind.qualified_plural] = kind.service
-        informer.add_index(BY_OWNER, lambda obj: [o.uid for o in obj.metadata.owner_references])
+        informer.add_index(BY_OWNER, planning.owner_uids)
         informer.add_index(BY_UID, uid_of)
         informer.on_change(lambda old, new: self._changed(kind, old, new))
 
@@ -67,18 +67,19 @@ class GarbageCollector:
 
     def _changed(self, kind: Kind, old: ApiObject | None, new: ApiObject | None) -> None:
         obj = last_known(old, new)
+        has_other_owners = old is None or new is None or old.metadata.owner_references != new.metadata.owner_references
         if new is not None and (
-            new.metadata.owner_references or planning.waits_for_dependents(new) or planning.leaves_orphans(new)
+            planning.owner_uids(new) or planning.waits_for_dependents(new) or planning.leaves_orphans(new)
         ):
             self.controller.enqueue(ObjectRef(kind.service, key_of(new)))
-        if new is not None and (old is None or old.metadata.owner_references != new.metadata.owner_references):
+        if new is not None and has_other_owners:
             for reference in new.metadata.owner_references:
                 if not new.metadata.namespace and self._is_namespaced(reference):
                     self._report(new, reference, "a cluster-scoped object cannot have an owner in a namespace")
         if new is None or planning.waits_for_dependents(obj):
             for item in self._dependents(obj.metadata.uid):
                 self.controller.enqueue(item)
-        if new is None and old is not None:
+        if old is not None and has_other_owners:
             # An owner that waits for its dependents may have lost the last one.
             for reference in old.metadata.owner_references:
                 owner = self._owner_item(reference, old.metadata.namespace)
@@ -140,8 +141,7 @@ class GarbageCollector:
         decided = planning.decide(obj, lambda reference: states[reference.uid])
         match decided:
             case Disposition.DELETE | Disposition.DELETE_FOREGROUND:
-                policy = "Foreground" if decided is Disposition.DELETE_FOREGROUND else "Background"
-                await self._delete(item, obj, policy)
+                await self._delete(item, obj, planning.propagation_policy(obj, decided))
             case Disposition.DROP_REFERENCES:
                 lost = {uid for uid, state in states.items() if state is not OwnerState.PRESENT}
                 await self._drop_references(item, obj, lost)
@@ -226,10 +226,15 @@ class GarbageCollector:
             return
 
     async def _delete(self, item: ObjectRef, obj: ApiObject, policy: str) -> None:
+        """Delete this version of an object. A later one may have been orphaned or adopted, and is checked again."""
         log.info("deleting garbage", kind=self._kinds[item.service].kind, object=str(item.key), policy=policy)
         try:
             await self._api.resource(self._kinds[item.service]).delete(
-                item.key.name, namespace=item.key.namespace, uid=obj.metadata.uid, propagation_policy=policy
+                item.key.name,
+                namespace=item.key.namespace,
+                uid=obj.metadata.uid,
+                resource_version=obj.metadata.resource_version,
+                propagation_policy=policy,
             )
         except (errors.NotFound, errors.Conflict):
             return

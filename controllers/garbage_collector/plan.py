@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from steersman.rules.nodes import heartbeats
+
 from component_base.api_object import ApiObject
 
 if TYPE_CHECKING:
@@ -31,6 +33,13 @@ class Disposition(Enum):
     DROP_REFERENCES = "forget the owners that are gone"
 
 
+def owner_uids(obj: ApiObject) -> list[str]:
+    """Return the owners that count. A node agent renews its Lease under the old owner if its Node is created again."""
+    if obj.metadata.namespace == heartbeats.NAMESPACE and obj.DESCRIPTOR.name == "Lease":
+        return []
+    return [reference.uid for reference in obj.metadata.owner_references]
+
+
 def decide(obj: ApiObject, state_of: Callable[[OwnerReference], OwnerState]) -> Disposition:
     """Return the action for an object from the states of its owners: a single existing one keeps it."""
     references = list(obj.metadata.owner_references)
@@ -42,6 +51,13 @@ def decide(obj: ApiObject, state_of: Callable[[OwnerReference], OwnerState]) -> 
     if obj.metadata.HasField("deletion_timestamp"):
         return Disposition.KEEP
     return Disposition.DELETE_FOREGROUND if OwnerState.WAITING in states else Disposition.DELETE
+
+
+def propagation_policy(obj: ApiObject, decided: Disposition) -> str:
+    """Return how to delete an object. Unless an owner waits, the object's own finalizers choose."""
+    if decided is Disposition.DELETE_FOREGROUND or FOREGROUND in obj.metadata.finalizers:
+        return "Foreground"
+    return "Orphan" if ORPHAN in obj.metadata.finalizers else "Background"
 
 
 def waits_for_dependents(obj: ApiObject) -> bool:

@@ -1,0 +1,19 @@
+"""Corners of garbage collection; tests/conformance has the usual cases."""
+
+from steersman.coordination.v1 import Lease
+from steersman.core.v1 import ConfigMap
+from steersman.rules.owners import owned_by
+
+
+async def test_an_owner_stops_waiting_for_a_dependent_that_has_another_owner(running):
+    lease = Lease(metadata={"name": "shared"})
+    for name in ("first", "second"):
+        reference = owned_by(await running.configmaps.create(ConfigMap(metadata={"name": name})), "ConfigMap", "v1")
+        reference.controller = False
+        lease.metadata.owner_references.append(reference)
+    await running.leases.create(lease)
+    await running.configmaps.delete("first", propagation_policy="Foreground")
+    await running.configmaps.wait("first", lambda found: found is None, timeout_s=30)
+    await running.leases.get("shared")
+    await running.configmaps.delete("second")
+    await running.leases.wait("shared", lambda found: found is None, timeout_s=30)
