@@ -1,4 +1,4 @@
-"""Controller for deleted claims and volumes: removes their protection finalizers when they are unused."""
+"""Controller for deleted claims, volumes and attributes classes: removes their protection when they are unused."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ from steersman.core.v1.persistent_volume_pb2 import PersistentVolume
 from steersman.core.v1.pod_pb2 import Pod
 from steersman.rules.conditions import is_terminating
 from steersman.rules.volumes.persistent_volumes import claims_in
+from steersman.storage.v1.volume_attributes_class_pb2 import VolumeAttributesClass
 
 from controllers.objects import last_known
 
 log = structlog.get_logger(__name__)
 
 CLAIM, VOLUME = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
+ATTRIBUTES_CLASS = "kubernetes.io/vac-protection"
+BY_CLASS = "attributes class in use"
 ENDED = ("Succeeded", "Failed")
 BY_CLAIM = "claim"
 
@@ -33,8 +36,23 @@ def claim_keys(pod: Pod) -> list[str]:
     return [f"{pod.metadata.namespace}/{name}" for name in claims_of(pod)]
 
 
+def classes_of(obj: PersistentVolume | PersistentVolumeClaim | None) -> set[str]:
+    """Return the VolumeAttributesClasses that a volume or claim has, or is changing to."""
+    names = {obj.spec.volume_attributes_class_name} if obj is not None else set()
+    if isinstance(obj, PersistentVolumeClaim):
+        names.add(obj.status.current_volume_attributes_class_name)
+        names.add(obj.status.modify_volume_status.target_volume_attributes_class_name)
+    return names - {""}
+
+
+def _released_classes(
+    old: PersistentVolume | PersistentVolumeClaim | None, new: PersistentVolume | PersistentVolumeClaim | None
+) -> list[Key]:
+    return [Key("", name) for name in classes_of(old) - classes_of(new)]
+
+
 class StorageProtection:
-    """Removes protection finalizers from unused claims and volumes. One key each."""
+    """Removes protection finalizers from unused claims, volumes and classes. One key each."""
 
     def __init__(self, manager: Manager) -> None:
         self._api = manager.api
@@ -46,6 +64,15 @@ class StorageProtection:
             self.reconcile_claim
         )
         manager.reconciler(PersistentVolume, name="pvprotection", workers=2)(self.reconcile_volume)
+        self._classes = manager.informer(VolumeAttributesClass)
+        self._claims.add_index(BY_CLASS, classes_of)
+        self._volumes.add_index(BY_CLASS, classes_of)
+        manager.reconciler(
+            VolumeAttributesClass,
+            watches={PersistentVolume: _released_classes, PersistentVolumeClaim: _released_classes},
+            name="vacprotection",
+            workers=1,
+        )(self.reconcile_class)
 
     @staticmethod
     def _released(old: Pod | None, new: Pod | None) -> list[Key]:
@@ -74,3 +101,13 @@ class StorageProtection:
             return
         if volume.status.phase != "Bound":
             await finalizers.remove(self._api.persistentvolumes, volume, VOLUME)
+
+    async def reconcile_class(self, key: Key) -> None:
+        """Remove the finalizer of a deleted VolumeAttributesClass that no claim or volume names."""
+        found = self._classes.get(key)
+        if found is None or not is_terminating(found):
+            return
+        if not self._claims.shared.by_index(BY_CLASS, key.name) and not self._volumes.shared.by_index(
+            BY_CLASS, key.name
+        ):
+            await finalizers.remove(self._api.volumeattributesclasses, found, ATTRIBUTES_CLASS)

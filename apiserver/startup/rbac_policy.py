@@ -458,6 +458,10 @@ _CONTROLLERS: dict[str, list[Row]] = {
     "token-cleaner": [("get list watch delete", _CORE, "secrets")],
     "ttl-after-finished-controller": [("get list watch delete", "batch", "jobs")],
     "ttl-controller": [("get list watch update patch", _CORE, "nodes")],
+    "volumeattributesclass-protection-controller": [
+        ("get list watch update patch", _STORAGE, "volumeattributesclasses"),
+        (READ, _CORE, "persistentvolumes persistentvolumeclaims"),
+    ],
 }
 
 

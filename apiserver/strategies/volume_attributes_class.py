@@ -9,11 +9,19 @@ from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
 
+# Keeps a class while it is in use. The storage protection controller removes it.
+PROTECTION = "kubernetes.io/vac-protection"
+
 
 class VolumeAttributesClassStrategy(Strategy[VolumeAttributesClass]):
     """Validation."""
 
     message = VolumeAttributesClass
+
+    @override
+    def prepare_create(self, obj: VolumeAttributesClass) -> None:
+        if PROTECTION not in obj.metadata.finalizers:
+            obj.metadata.finalizers.append(PROTECTION)
 
     @override
     def validate(self, obj: VolumeAttributesClass) -> list[FieldViolation]:

@@ -11,6 +11,7 @@ from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 
 from controllers.endpoint_slice.distribution import MANAGED_BY_LABEL, SERVICE_LABEL
+from controllers.endpoint_slice.plan import MANAGED_BY as SLICE_CONTROLLER
 from controllers.endpoint_slice_mirroring import plan as mirroring
 from controllers.endpoints import plan as planning
 from controllers.objects import last_known
@@ -58,6 +59,10 @@ class EndpointsController:
             return None
         slices = self._slices.shared.by_index(BY_SERVICE, str(key))
         if not planning.is_ours(service, existing) or (existing is None and not slices):
+            return None
+        is_selected = any(each.metadata.labels.get(MANAGED_BY_LABEL) == SLICE_CONTROLLER for each in slices)
+        if existing is not None and is_selected and not service.spec.selector:
+            await self._api.endpoints.update(planning.released(service, existing), field_manager=MANAGER)
             return None
         wanted = planning.endpoints_of(service, slices)
         if existing is None:

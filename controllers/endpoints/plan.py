@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import deepcopy
 
 from steersman.core.v1.endpoints_pb2 import EndpointAddress, Endpoints, EndpointSubset
 from steersman.core.v1.service_pb2 import Service
@@ -25,6 +26,16 @@ def is_ours(service: Service, existing: Endpoints | None) -> bool:
     return existing.metadata.labels.get(MANAGED_BY_LABEL) == MANAGED_BY
 
 
+def released(service: Service, existing: Endpoints) -> Endpoints:
+    """Return the Endpoints of a Service that has lost its selector. Its user manages them from now on."""
+    result = deepcopy(existing)
+    del result.metadata.labels[MANAGED_BY_LABEL]
+    result.metadata.owner_references.add(
+        api_version="v1", kind="Service", name=service.metadata.name, uid=service.metadata.uid
+    )
+    return result
+
+
 def endpoints_of(service: Service, slices: Sequence[EndpointSlice]) -> Endpoints:
     """Return the Endpoints of a Service from its slices, with one subset per combination of ports."""
     made = Endpoints()
@@ -39,6 +50,9 @@ def endpoints_of(service: Service, slices: Sequence[EndpointSlice]) -> Endpoints
     subsets: dict[Ports, EndpointSubset] = {}
     for one in slices:
         if one.address_type not in families[:1]:
+            continue
+        if service.spec.ports and not one.ports:
+            # These pods lack the named target ports.
             continue
         ports = tuple(sorted((each.name, each.port, each.protocol, each.app_protocol) for each in one.ports))
         subset = subsets.setdefault(ports, EndpointSubset())

@@ -165,6 +165,7 @@ def _evaluate(
     # A metric that cannot be read might call for more replicas than the others.
     if highest is None or (warnings and highest[1].replicas < observed.scale.spec.replicas):
         set_condition(status, ACTIVE, "False", *warnings[0], now)
+        warnings.append(("FailedComputeMetricsReplicas", f"the replicas stay unchanged: {warnings[0][1]}"))
         return None
     text = f"{name_of(highest[0])}: {highest[1].arithmetic}"
     set_condition(status, ACTIVE, "True", "ValidMetricFound", text, now)

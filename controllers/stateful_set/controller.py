@@ -13,6 +13,7 @@ from steersman.controller.manager import Manager
 from steersman.controller.status import write_status
 from steersman.core.v1.persistent_volume_claim_pb2 import PersistentVolumeClaim
 from steersman.core.v1.pod_pb2 import Pod
+from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
 from controllers.ownership.failed_pods import FailedPods
 from controllers.ownership.owned_objects import OwnedObjects
@@ -59,6 +60,7 @@ class StatefulSetController:
             return None
         pods = await self._pods.claim(stateful_set, may_adopt=lambda pod: ordinal_of(stateful_set, pod) is not None)
         if stateful_set.metadata.HasField("deletion_timestamp"):
+            await self._report_terminating(stateful_set, pods)
             return None
         history = await self._history.read(stateful_set)
         current = next((e for e in history if e.metadata.name == stateful_set.status.current_revision), history[-1])
@@ -148,6 +150,8 @@ class StatefulSetController:
                     del claim.metadata.owner_references[:]
                     claim.metadata.owner_references.extend(owners)
                     await self._api.persistentvolumeclaims.update(claim, field_manager=MANAGER)
+                    text = f"Updated the owners of persistentvolumeclaim: {claim.metadata.name}"
+                    self._recorder.event(stateful_set, "Normal", "SuccessfulUpdate", text)
 
     async def _expand_claims(self, stateful_set: StatefulSet, pods: Iterable[Pod]) -> None:
         """Carry a larger size of the templates to the claims. A claim that cannot grow does not stop the rollout."""
@@ -174,6 +178,13 @@ class StatefulSetController:
             changed.CopyFrom(pod)
             changed.metadata.labels.update(labels)
             await self._pods.update(stateful_set, changed)
+            self._recorder.event(stateful_set, "Normal", "SuccessfulUpdate", f"Updated pod: {pod.metadata.name}")
+
+    async def _report_terminating(self, stateful_set: StatefulSet, pods: Sequence[Pod]) -> None:
+        """Count the pods of a StatefulSet that is being deleted. Its revisions may be gone, and none is created."""
+        current = ControllerRevision(metadata=ObjectMeta(name=stateful_set.status.current_revision))
+        update = ControllerRevision(metadata=ObjectMeta(name=stateful_set.status.update_revision))
+        await self._update_status(stateful_set, pods, Revisions(label_of(current), label_of(update)), (current, update))
 
     async def _update_status(
         self,

@@ -15,6 +15,7 @@ from controllers.endpoint_slice_mirroring import plan as mirroring
 from controllers.endpoint_slice_mirroring.controller import EndpointSliceMirroringController
 from controllers.endpoints import plan
 from tests.support.deployments import deployment
+from tests.support.eventually import eventually
 from tests.support.killed_process import run_with_kills
 
 
@@ -147,3 +148,21 @@ def test_mirroring_survives_a_kill_after_any_write() -> None:
         return [[each.addresses[0] for each in one.endpoints] for one in slices]
 
     assert run_with_kills(EndpointSliceMirroringController, scenario) == [["192.0.2.8"]]
+
+
+async def test_the_endpoints_of_a_service_that_loses_its_selector_are_the_users(running) -> None:
+    service = {"metadata": {"name": "web"}, "spec": {"selector": {"a": "b"}, "ports": [{"port": 80}]}}
+    await running.services.apply(service, field_manager="test")
+    await running.endpoints.wait("web", lambda found: found is not None, timeout_s=30)
+    await running.services.patch("web", {"spec": {"selector": None}})
+    await running.endpoints.patch("web", {"subsets": [{"addresses": [{"ip": "192.0.2.1"}], "ports": [{"port": 80}]}]})
+
+    async def is_mirrored() -> bool:
+        return any(
+            each.endpoints
+            for each in await running.endpointslices.list(label_selector="kubernetes.io/service-name=web")
+        )
+
+    await eventually(is_mirrored)
+    await running.services.delete("web")
+    await running.endpoints.wait("web", lambda found: found is None, timeout_s=30)

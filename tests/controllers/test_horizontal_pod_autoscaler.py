@@ -228,7 +228,7 @@ def test_replicas_outside_the_limits_need_no_metrics(
 def test_a_pod_without_requests_is_named() -> None:
     pods, samples = pods_of("800 800")
     pods[1].spec.containers[0].ClearField("resources")
-    [(reason, message)] = decide(autoscaler(), 2, pods, samples).warnings
+    [(reason, message), _] = decide(autoscaler(), 2, pods, samples).warnings
     assert reason == "FailedGetResourceMetric"
     assert message == "cpu: container main of pod p1 has no request for cpu"
 
@@ -401,7 +401,12 @@ def test_what_prevents_scaling_is_a_condition_and_an_event() -> None:
         await explains("web", "ScalingActive", "AmbiguousSelector")
         await api.horizontalpodautoscalers.delete("rival")
         await explains("web", "ScalingActive", "FailedGetPodsMetric")
-        assert await events_of(api) == {"FailedGetScale", "FailedGetPodsMetric", "AmbiguousSelector"}
+        assert await events_of(api) == {
+            "FailedGetScale",
+            "FailedGetPodsMetric",
+            "FailedComputeMetricsReplicas",
+            "AmbiguousSelector",
+        }
 
     under_load(4, scenario)
 

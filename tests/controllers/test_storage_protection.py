@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from steersman import errors
 from steersman.client import Api
+from steersman.storage.v1 import VolumeAttributesClass
 
 from tests.apiserver.objects import pod
 from tests.controllers.persistent_volume.objects import claim as bindable
@@ -56,3 +57,17 @@ async def test_a_volume_stays_while_a_claim_has_it(running: Api) -> None:
         return False
 
     await eventually(is_gone)
+
+
+async def test_an_attributes_class_stays_while_a_claim_names_it(running: Api) -> None:
+    classes = running.volumeattributesclasses
+    user = claim("data")
+    user.spec.volume_attributes_class_name = "used"
+    await running.persistentvolumeclaims.create(user)
+    for name in ("used", "free"):
+        await classes.create(VolumeAttributesClass(metadata={"name": name}, driver_name="a", parameters={"a": "b"}))
+        await classes.delete(name)
+    await classes.wait("free", lambda found: found is None, timeout_s=30)
+    await classes.get("used")
+    await running.persistentvolumeclaims.delete("data")
+    await classes.wait("used", lambda found: found is None, timeout_s=30)

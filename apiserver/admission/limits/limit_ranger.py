@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from steersman.core.v1 import PersistentVolumeClaim, PodSpec
     from steersman.messages.types import Quantity
 
+ANNOTATION = "kubernetes.io/limit-ranger"
+
 Amounts = dict[str, Decimal]
 
 
@@ -51,8 +53,8 @@ class LimitRanger(AdmissionPlugin):
             limits = LimitRange.FromString(entry.data)
             if isinstance(write.obj, Pod) and write.operation == CREATE:
                 for item in limits.spec.limits:
-                    if item.type == "Container":
-                        set_defaults(write.obj.spec, item)
+                    if item.type == "Container" and (notes := set_defaults(write.obj.spec, item)):
+                        write.obj.metadata.annotations[ANNOTATION] = f"LimitRanger plugin set: {'; '.join(notes)}"
                 # The QoS class depends on requests and limits.
                 write.obj.status.qos_class = qos_class(write.obj.spec)
             violations = list(_violations(write.obj, limits))
@@ -70,17 +72,25 @@ def _has_same_resources(new: Pod | PersistentVolumeClaim, old: Pod | PersistentV
     return now == was
 
 
-def set_defaults(spec: PodSpec, item: LimitRangeItem) -> None:
-    """Set missing requests and limits. A container with a limit of its own requests as much, not the default."""
-    for container in (*spec.init_containers, *spec.containers):
-        resources = container.resources
-        limited = set(resources.limits)
-        for name, amount in item.default.items():
-            if name not in resources.limits:
-                resources.limits[name] = amount.value
-        for name, amount in item.default_request.items():
-            if name not in resources.requests and name not in limited:
-                resources.requests[name] = amount.value
+def set_defaults(spec: PodSpec, item: LimitRangeItem) -> list[str]:
+    """Set missing requests and limits, and return them in words.
+
+    A container with a limit of its own requests as much, not the default.
+    """
+    notes = []
+    for kind, containers in (("container", spec.containers), ("init container", spec.init_containers)):
+        for container in containers:
+            resources = container.resources
+            requests = sorted(set(item.default_request) - set(resources.requests) - set(resources.limits))
+            limits = sorted(set(item.default) - set(resources.limits))
+            for name in requests:
+                resources.requests[name] = item.default_request[name].value
+            for name in limits:
+                resources.limits[name] = item.default[name].value
+            for word, names in (("request", requests), ("limit", limits)):
+                if names:
+                    notes.append(f"{', '.join(names)} {word} for {kind} {container.name}")
+    return notes
 
 
 def _violations(obj: Pod | PersistentVolumeClaim, limits: LimitRange) -> Iterator[str]:
