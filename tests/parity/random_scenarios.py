@@ -1,4 +1,4 @@
-"""Random sequences of apply, patch, edit, scale and delete. The same seed gives the same sequence.
+"""Random sequences of changes, pauses and deletions of a workload. The same seed gives the same sequence.
 
 `PARITY_SEEDS=100-199 ./dev test-parity -k random` tries other seeds.
 """
@@ -12,9 +12,21 @@ from typing import Any
 
 from tests.parity.scenario import Scenario, parse
 
-SEEDS = "1-6"
-STEPS = 8
-KINDS = ("deployment", "statefulset", "daemonset")
+SEEDS = "1-7"
+STEPS = int(os.environ.get("PARITY_STEPS", "7"))
+_COMMON = ("apply", "apply", "apply", "patch", "edit", "delete", "delete")
+# The verbs of each kind, as often as they are likely. The template of a Job is immutable.
+VERBS = {
+    "deployment": (*_COMMON, "scale", "scale", "pause", "pause", "pause", "undo", "delete pods"),
+    "statefulset": (*_COMMON, "scale", "undo", "partition", "delete pods"),
+    "daemonset": (*_COMMON, "undo", "delete pods"),
+    "replicaset": (*_COMMON, "scale", "delete pods"),
+    "rc": (*_COMMON, "scale", "delete pods"),
+    "job": ("suspend", "suspend", "parallelism", "parallelism", "delete"),
+    "cronjob": ("apply", "edit", "suspend", "run", "run", "delete"),
+}
+CASCADES = ("background", "foreground", "orphan")
+_DELETE_PODS = "~ delete pods --all"
 MAIN = {
     "image": ["shop/web:1", "shop/web:2"],
     "args": [["a"], ["b", "a"]],
@@ -33,7 +45,7 @@ POD = {
 PATCHES = (
     {"metadata": {"labels": {"patched": "true"}}},
     {"metadata": {"labels": {"patched": None}}},
-    {"spec": {"revisionHistoryLimit": 20}},
+    {"spec": {"minReadySeconds": 0}},
     {"spec": {"template": {"metadata": {"annotations": {"patched": "true"}}}}},
     {"spec": {"template": {"spec": {"hostPID": True}}}},
     {"spec": {"template": {"spec": {"containers": [{"name": "main", "stdin": True}]}}}},
@@ -50,18 +62,27 @@ def chosen() -> list[Scenario]:
 def generate(seed: int) -> Scenario:
     """Return the scenario of a seed."""
     chance = random.Random(seed)
-    kind = KINDS[seed % len(KINDS)]
-    verbs = ["apply"] * 4 + ["patch", "patch", "edit", "delete"] + ["scale"] * (kind != "daemonset")
-    lines, exists = [f"== seed {seed}"], False
+    kind = list(VERBS)[seed % len(VERBS)]
+    lines = [f"== seed {seed}"]
+    verbs: list[str] = []
     for _ in range(STEPS):
-        verb = chance.choice(verbs) if exists else "apply"
-        exists = verb != "delete"
-        lines.append(_command(chance, verb, kind))
+        verbs.append(chance.choice(VERBS[kind]) if verbs and verbs[-1] != "delete" else "apply")
+        lines.append(_command(chance, verbs[-1], kind, verbs.count(verbs[-1])))
+        # A ReplicaSet keeps the pods of earlier templates, and chance decides which of them it deletes.
+        is_mixed = kind in ("replicaset", "rc") and verbs[-1] in ("apply", "patch", "edit") and len(verbs) > 1
+        # Kubernetes may not update the pods that a DaemonSet adopts (differences.toml).
+        if is_mixed or (kind == "daemonset" and lines[-1].endswith("orphan")):
+            lines.append(_DELETE_PODS)
     [scenario] = parse("random", "\n".join(lines))
     return scenario
 
 
-def _command(chance: random.Random, verb: str, kind: str) -> str:
+def _command(chance: random.Random, verb: str, kind: str, count: int) -> str:
+    """Return the command for the `count`th use of a verb."""
+
+    def patch(**spec: object) -> str:
+        return f"patch {kind} web -p '{json.dumps({'spec': spec})}'"
+
     match verb:
         case "apply":
             # kubectl says "configured" if only its copy of the file has changed.
@@ -72,7 +93,21 @@ def _command(chance: random.Random, verb: str, kind: str) -> str:
             return f"EDITOR=\"sed -i '/^ *-* *image:/s/web:./web:{chance.randint(1, 4)}/'\" edit {kind} web"
         case "scale":
             return f"scale {kind} web --replicas {chance.randint(0, 3)}"
-    return f"delete {kind} web --cascade={chance.choice(['background', 'foreground'])}"
+        case "pause":
+            return patch(paused=count % 2 == 1)
+        case "suspend":
+            return patch(suspend=count % 2 == 1)
+        case "parallelism":
+            return patch(parallelism=chance.randint(1, 3))
+        case "partition":
+            return patch(updateStrategy={"rollingUpdate": {"partition": chance.randint(0, 2)}})
+        case "undo":
+            return f"? rollout undo {kind}/web"
+        case "run":
+            return f"create job run-{count} --from cronjob/web"
+        case "delete pods":
+            return _DELETE_PODS
+    return f"delete {kind} web --cascade={chance.choice(CASCADES)}"
 
 
 def _changes(chance: random.Random, kind: str) -> dict[str, Any]:
@@ -85,6 +120,8 @@ def _changes(chance: random.Random, kind: str) -> dict[str, Any]:
     main = some({**MAIN, "env": [[{"name": name.upper(), "value": chance.choice("12")} for name in names()]]})
     pod = some({**POD, "initContainers": [[{"name": name, "image": "shop/init:1"} for name in names()]]})
     # Without replicas, kubectl resets them to 1 if the last file had them, even after `scale`.
-    spec = {} if kind == "daemonset" else {"replicas": chance.randint(0, 3)}
+    spec = {} if "scale" not in VERBS[kind] else {"replicas": chance.randint(0, 3)}
+    if kind in ("job", "cronjob"):
+        main.setdefault("image", "shop/web:1")
     metadata = some({"labels": [dict.fromkeys(names(), "x")]})
     return {key: part for key, part in {"metadata": metadata, "spec": spec, "main": main, "pod": pod}.items() if part}

@@ -71,7 +71,8 @@ def _deployment(spec: Object, status: Object, owned: Sequence[Object]) -> Iterat
     }
     if any(status.get(name, 0) != total for name, total in totals.items()):
         yield "has an outdated status"
-    is_stuck = totals["readyReplicas"] < totals["replicas"] or _condition(status, "ReplicaFailure")
+    has_failed = _condition(status, "ReplicaFailure") or _condition(status, "Progressing").get("status") == "False"
+    is_stuck = totals["readyReplicas"] < totals["replicas"] or has_failed
     is_done = {status.get("updatedReplicas", 0), *totals.values()} == {spec["replicas"]}
     if not (is_stuck or is_done or spec.get("paused")):
         yield "is rolling out"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
+import os
 import re
 import shlex
 import textwrap
@@ -59,8 +60,11 @@ class Scenario:
 
 
 def written() -> list[Scenario]:
-    """Return the scenarios of the directory scenarios/."""
-    return [each for path in sorted(HERE.glob("scenarios/*.txt")) for each in parse(path.stem, path.read_text())]
+    """Return the scenarios of the directory scenarios/, and with PARITY_CORNERS those of corners.txt."""
+    paths = sorted(HERE.glob("scenarios/*.txt"))
+    if os.environ.get("PARITY_CORNERS"):
+        paths.append(HERE / "corners.txt")
+    return [each for path in paths for each in parse(path.stem, path.read_text())]
 
 
 def parse(topic: str, text: str) -> list[Scenario]:
