@@ -8,7 +8,7 @@ from typing import Any
 import structlog
 
 from addons.dns import wire
-from addons.dns.answers import ForwardedQuestion, lookup
+from addons.dns.answers import ForwardedQuestion, search
 from addons.dns.forwarder import Forwarder, ForwardError
 from addons.dns.wire import Answer, Query
 from addons.dns.zone import Zone
@@ -54,7 +54,7 @@ class Resolver:
             return wire.error(error.identity, wire.FORMERR) if error.identity is not None else b""
         if not query.is_supported:
             return wire.respond(query, Answer(wire.NOTIMP))
-        found = lookup(self._zone, query.name, query.kind)
+        found = search(self._zone, query.name, query.kind)
         if isinstance(found, ForwardedQuestion):
             return self._forward(query, found, over_tcp=over_tcp)
         response = _fit(query, wire.respond(query, found), over_tcp=over_tcp)
@@ -65,11 +65,14 @@ class Resolver:
         return response
 
     async def _forward(self, query: Query, forward: ForwardedQuestion, *, over_tcp: bool) -> bytes:
+        missing = Answer(wire.NXDOMAIN, (), self._zone.domain)
         try:
             answer, age_s = await self._forwarder.ask(forward.name, query.kind)
         except ForwardError as error:
             log.warning("cannot resolve name", name=forward.name, error=str(error))
-            return wire.respond(query, Answer(wire.SERVFAIL))
+            return wire.respond(query, missing if forward.is_guess else Answer(wire.SERVFAIL))
+        if forward.is_guess and answer.code != wire.NOERROR:
+            return wire.respond(query, missing)
         alias = forward.name if forward.alias and answer.code == wire.NOERROR else ""
         return _fit(query, wire.relay(query, answer, age_s, alias), over_tcp=over_tcp)
 

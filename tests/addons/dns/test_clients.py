@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import pytest
-from dnslib import RCODE, DNSRecord
+from dnslib import RCODE, RR, DNSRecord
 from steersman.clock import RealClock
 
 from addons.dns.forwarder import Forwarder
@@ -56,7 +56,10 @@ class FailingResolver(asyncio.DatagramProtocol):
 
     def datagram_received(self, data, address):
         response = DNSRecord.parse(data).reply()
-        response.header.rcode = RCODE.SERVFAIL
+        if response.q.qname == "www.example":
+            response.add_answer(*RR.fromZone("www.example. 60 A 192.0.2.1"))
+        else:
+            response.header.rcode = RCODE.SERVFAIL
         self.asked.append(str(response.q.qname))
         self.transport.sendto(response.pack(), address)
 
@@ -73,8 +76,9 @@ async def check(program):
 
     for name, code in EXIT_CODES.items():
         assert (await resolve(name), outside.asked) == (code, []), (name, outside.asked)
+    assert await resolve("www.example") == 0
+    assert set(outside.asked) == {"www.example."}, "it is found before the node's search domain"
     assert await resolve("outside.test") == 2
-    assert outside.asked
 
 
 @pytest.mark.parametrize(

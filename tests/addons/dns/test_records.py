@@ -9,7 +9,7 @@ import pytest
 from steersman.core.v1 import Service
 from steersman.discovery.v1 import EndpointSlice
 
-from addons.dns.answers import ForwardedQuestion, lookup
+from addons.dns.answers import ForwardedQuestion, lookup, search
 from addons.dns.wire import NOERROR, NXDOMAIN, Answer
 from addons.dns.zone import AAAA, CNAME, PTR, SRV, TXT, A, Zone, records_of, reverse_name
 
@@ -116,12 +116,15 @@ def test_the_specified_records(zone: Zone, name: str, kind: int, expected: list[
         "10-244-9-9.shop.pod.cluster.local.lan",
         "db-2.db.shop.svc.cluster.local",
         "missing.shop.svc",
+        "web.shop.cluster.local",
+        "nonsense.shop.pod.cluster.local",
+        "web.shop.svc.cluster.local.cluster.local",
         reverse_name("10.244.9.9"),
         reverse_name("fd00::9"),
     ],
 )
 def test_missing_names_of_the_cluster_are_not_forwarded(zone: Zone, name: str) -> None:
-    assert shown(lookup(zone, name, A)) == "NXDOMAIN"
+    assert shown(search(zone, name, A)) == "NXDOMAIN"
 
 
 @pytest.mark.parametrize(
