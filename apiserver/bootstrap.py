@@ -46,6 +46,8 @@ from apiserver.rpc.certificates import CertificateHandlers
 from apiserver.rpc.heartbeats import HeartbeatHandlers
 from apiserver.rpc.metrics_history import MetricsHistory
 from apiserver.rpc.namespaces import NamespaceHandlers
+from apiserver.rpc.pages import SERVICE as PAGES
+from apiserver.rpc.pages import PageHandlers
 from apiserver.rpc.pipeline import PipelineConfig, RequestPipeline
 from apiserver.rpc.pods.methods import NODES, PODS, pod_methods
 from apiserver.rpc.reviews import SERVICES as REVIEWS
@@ -155,6 +157,7 @@ class Apiserver:
         self._server = GrpcServer(
             [
                 *_handlers(self.registries, pipeline, accounts, tokens, clock, node_channel, self._lease),
+                PageHandlers(lambda: self._served_metrics, self.registries[NODES], node_channel).handler(pipeline),
                 MetricsHistory(settings.metrics_url, self.registries[NAMESPACES], authorizer).handler(pipeline),
                 history.HistoryHandlers(
                     self._history, self._purger, pipeline, clock.sleep, self._custom.migrated
@@ -165,6 +168,7 @@ class Apiserver:
             services=[
                 *self.registries,
                 *REVIEWS,
+                PAGES,
                 metrics_rpc.PODS,
                 metrics_rpc.NODES,
                 metrics_history.SERVICE,
@@ -176,6 +180,7 @@ class Apiserver:
         )
         self._tasks: list[asyncio.Task[None]] = []
         self._metrics_server: MetricsServer | None = None
+        self._served_metrics = self._metrics_registry
         self.ports: list[int] = []
         self.token_ports: list[int] = []
 
@@ -262,10 +267,10 @@ class Apiserver:
 
     def _serve_metrics(self) -> MetricsServer | None:
         address, tls, registry = self._settings.metrics_address, self._settings.tls, self._metrics_registry
-        if self._worker is None or not address:
+        if self._worker is None:
             return MetricsServer.start(address, tls, registry)
-        whole = self._worker.metrics.start(self._worker.number, registry)
-        return MetricsServer.start(address, tls, whole, bound=self._worker.metrics_socket)
+        self._served_metrics = self._worker.metrics.start(self._worker.number, registry)
+        return MetricsServer.start(address, tls, self._served_metrics, bound=self._worker.metrics_socket)
 
     def _listen(self) -> None:
         """Bind all addresses. Client certificates are optional there, because clients can authenticate by a token.

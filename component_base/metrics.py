@@ -13,9 +13,10 @@ from typing import Any
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
-from prometheus_client import CollectorRegistry, Metric, make_wsgi_app
+from prometheus_client import CollectorRegistry, Metric, generate_latest, make_wsgi_app
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
+from steersman.metrics.v1.pages_pb2 import Page
 from steersman.server.flags import split_host_port
 from steersman.server.grpc_server import BindError
 from steersman.server.tls import OPERATORS, CallerRule, TLSFiles, identity_of_client, server_context
@@ -24,6 +25,11 @@ from typing_extensions import override
 # Concurrent requests. Further connections are closed; Prometheus scrapes again.
 REQUESTS_MAX = 32
 _REUSE = (socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+
+def page_of(registry: CollectorRegistry) -> Page:
+    """Return the metrics of a registry in the text format of Prometheus. It blocks while they are collected."""
+    return Page(content_type="text/plain; version=0.0.4; charset=utf-8", content=generate_latest(registry))
 
 
 def add_pages(application: WSGIApplication, pages: Mapping[str, Callable[[], str]]) -> WSGIApplication:

@@ -14,6 +14,7 @@ from steersman._base.formats import UnsupportedFormat
 from steersman.client import connect
 from steersman.config import ConfigError
 
+from component_base import log_mounts
 from host import settings, startup
 from host.data_directory import location
 from host.errors import ClusterError
@@ -108,6 +109,7 @@ def stop(chosen: MachineSettings | None) -> None:
             services.apply(runtime, log_level=chosen.cluster.log_level)
             _delete_containers(machine.containerd_socket)
     services.remove()
+    log_mounts.unmount(machine.home / "nodeagent", log_mounts.DIRECTORY)
 
 
 async def delete_node(chosen: MachineSettings, others: Sequence[str]) -> list[str]:

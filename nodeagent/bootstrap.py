@@ -58,6 +58,12 @@ from nodeagent.fence.fence import Fence, is_wanted
 from nodeagent.log_archive.archive import LogArchive
 from nodeagent.log_export import process as log_export
 from nodeagent.metrics import Metrics
+from nodeagent.monitoring import collectors
+from nodeagent.monitoring.authorization import PageAuthorizer
+from nodeagent.monitoring.https import PageServer
+from nodeagent.monitoring.pages import SERVICE as PAGES
+from nodeagent.monitoring.pages import NodePages
+from nodeagent.monitoring.summary import StatsSummary
 from nodeagent.network.pod_mtu import PodMtu
 from nodeagent.node.cgroups import MOUNT, Cgroups
 from nodeagent.node.event_log import EventLog
@@ -153,6 +159,7 @@ class Agent:
         files: threads for reading container files.
         drivers: the storage drivers on this node.
         cadvisor: metrics of the containers.
+        pages: the pages for monitoring programs.
     """
 
     def __init__(self, api: Api, config: AgentConfig, *, clock: Clock | None = None) -> None:
@@ -234,6 +241,7 @@ class Agent:
             self._archive,
             clock,
         )
+        executor.log_links.mount()
         tools = WorkerDependencies(
             config=config,
             api=api,
@@ -299,6 +307,22 @@ class Agent:
             workers=self.pods.workers,
             on_change=self.node.wake,
         )
+        self.pages = self._pages()
+
+    def _pages(self) -> NodePages:
+        name = self.config.node_name
+        workers = self.pods.workers
+        self.metrics.registry.register(collectors.FunctionCollector(lambda: collectors.running(name, workers())))
+        metrics = {
+            "/metrics": self.metrics.registry,
+            cadvisor.PATH: self.cadvisor.registry,
+            "/metrics/resource": collectors.registry_of(lambda: collectors.resources(self.cadvisor.read())),
+            "/metrics/probes": collectors.registry_of(lambda: collectors.probes(workers())),
+        }
+        summary = StatsSummary(
+            name, self.meter, self.cadvisor, self._volume_usage, lambda: (self.config.root, self._eviction.image_root)
+        )
+        return NodePages(metrics, summary.measure, self.pods_page)
 
     def _cgroup_of(self, pod: Pod) -> Path:
         cgroups = Cgroups(self.config.cgroup_root)
@@ -420,7 +444,7 @@ class Agent:
         await self.node.run_alone()
 
     def pods_page(self) -> str:
-        """Return the pods of a standalone node as a PodList in JSON. Nobody else shows them."""
+        """Return the pods of the node as a PodList in JSON."""
         pods = [worker.pod for worker in self.pods.workers() if worker.pod is not None]
         items = [codec.encode_object(pod) for pod in sorted(pods, key=lambda pod: pod.metadata.name)]
         return json.dumps({"apiVersion": "v1", "kind": "PodList", "items": items}, indent=2) + "\n"
@@ -481,11 +505,13 @@ async def run_agent(config: AgentConfig, client_config: Path | None, serving: Se
         streams = Streams(agent.pods, agent.runtime, agent.folders, agent.files, clock)
         usages = Usages(agent.meter, agent.pod_usages)
         search = LogSearch(agent.folders)
-        handlers = [(each.handler(), CALLERS) for each in (streams, usages, search)]
+        handlers = [(each.handler(), CALLERS) for each in (streams, usages, search, agent.pages)]
         handlers += [(handler, CSI_CALLERS) for handler in csi.handlers(agent.drivers)]
+        authorizer = PageAuthorizer(api, config.node_name, clock)
         server = GrpcServer(
             [RestrictedHandler(handler, callers) if serving.tls else handler for handler, callers in handlers],
-            services=[SERVICE, usage.SERVICE, log_search.SERVICE, *csi.SERVICES],
+            services=[SERVICE, usage.SERVICE, log_search.SERVICE, PAGES, *csi.SERVICES],
+            other_protocol=PageServer(agent.pages, authorizer, serving.tls).serve if serving.tls else None,
         )
         server.listen(f"[{host}]:{port}" if ":" in host else f"{host}:{port}", serving.tls)
         try:

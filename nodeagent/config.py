@@ -29,6 +29,7 @@ class AgentConfig:
         cluster_domain: DNS domain of the cluster.
         resolv_conf: resolver configuration that pods inherit.
         port: port of the agent's gRPC server, for the Node object.
+        log_directory: directory in which collectors find `pods` and `containers`; None: there is none.
         shutdown_file: file that announces the shutdown of the machine; None: pods are not ended before it.
         shutdown_grace_s: time for all pods to end before the machine shuts down.
         shutdown_grace_critical_s: the part of it that is for critical pods, which end last.
@@ -83,6 +84,7 @@ class AgentConfig:
     cluster_domain: str = "cluster.local"
     resolv_conf: Path = Path("/etc/resolv.conf")
     port: int = 10250
+    log_directory: Path | None = None
     shutdown_file: Path | None = None
     shutdown_grace_s: float = 30.0
     shutdown_grace_critical_s: float = 10.0

@@ -320,6 +320,12 @@ def _add_network_flags(group: argparse._ArgumentGroup) -> None:
 
 def _add_pod_flags(group: argparse._ArgumentGroup) -> None:
     group.add_argument(
+        "--collector-log-dir",
+        type=_absolute,
+        metavar="DIR",
+        help="mount the logs of containers at DIR/pods and DIR/containers, for log collectors; usually /var/log",
+    )
+    group.add_argument(
         "--shutdown-file",
         type=_absolute,
         metavar="FILE",
@@ -483,6 +489,7 @@ def agent_config(arguments: argparse.Namespace) -> AgentConfig:
         resolv_conf=arguments.resolv_conf,
         netproxy_address="" if arguments.standalone else arguments.netproxy_address,
         port=port,
+        log_directory=arguments.collector_log_dir,
         shutdown_file=arguments.shutdown_file,
         shutdown_grace_s=arguments.shutdown_grace_period,
         shutdown_grace_critical_s=arguments.shutdown_grace_period_critical_pods,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from component_base import log_mounts
 from nodeagent.pod.config.container_config import log_path
 
 _KUBELET = Path("/var/lib/kubelet")
@@ -107,7 +108,12 @@ class NodePaths:
     @property
     def all_logs(self) -> Path:
         """Folder of all pods' logs."""
-        return self.root / "logs"
+        return self.root / log_mounts.LOGS
+
+    @property
+    def log_links(self) -> Path:
+        """Directory with a link to the log of each container."""
+        return self.root / log_mounts.LINKS
 
     @property
     def log_archive(self) -> Path:

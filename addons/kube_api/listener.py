@@ -19,11 +19,11 @@ from steersman.server.flags import split_host_port
 from steersman.server.run import StartError
 from typing_extensions import override
 
-from addons.kube_api import client_hello
+from component_base import client_hello
+from component_base.client_hello import HANDSHAKE_S
 
 log = structlog.get_logger(__name__)
 
-HANDSHAKE_S = 10.0
 CHUNK_BYTES = 64 * 1024
 # A peer that has vanished is noticed after about two minutes.
 _KEEPALIVE = ((socket.TCP_KEEPIDLE, 60), (socket.TCP_KEEPINTVL, 15), (socket.TCP_KEEPCNT, 4))
@@ -147,7 +147,7 @@ class Listener:
                 connection.setsockopt(socket.IPPROTO_TCP, option, value)
             if not self._admits(connection):
                 return
-            if self._grpc_address and client_hello.is_grpc(await _peek_record(connection)):
+            if self._grpc_address and client_hello.is_grpc(await client_hello.peek_record(connection)):
                 await self._pass_on(connection)
             else:
                 await self._serve_rest(connection)
@@ -181,24 +181,3 @@ async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
         while (data := await reader.read(CHUNK_BYTES)) and not writer.is_closing():
             writer.write(data)
             await writer.drain()
-
-
-async def _peek_record(connection: socket.socket) -> bytes:
-    """Return the first TLS record of a connection, and leave it unread. Raises OSError, also at the timeout."""
-    async with asyncio.timeout(HANDSHAKE_S):
-        size = client_hello.record_size(await _peek(connection, client_hello.RECORD_HEADER_BYTES))
-        record = await _peek(connection, size) if size else b""
-    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, 1)
-    return record
-
-
-async def _peek(connection: socket.socket, size: int) -> bytes:
-    """Return the first bytes once all have arrived; fewer if the client ends before."""
-    loop, is_readable = asyncio.get_running_loop(), asyncio.Event()
-    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, size)
-    loop.add_reader(connection.fileno(), is_readable.set)
-    try:
-        await is_readable.wait()
-    finally:
-        loop.remove_reader(connection.fileno())
-    return connection.recv(size, socket.MSG_PEEK)

@@ -27,6 +27,7 @@ _RBAC_NAMES: dict[str, tuple[str, str]] = {
     "evict": ("create", "eviction"),
     "exec": ("create", "exec"),
     "finalize": ("update", "finalize"),
+    "getnodepage": ("get", "proxy"),
     "getscale": ("get", "scale"),
     "heartbeat": ("update", "status"),
     "logs": ("get", "log"),
@@ -48,7 +49,8 @@ class ApiMethod:
     """An rpc of a kind.
 
     Attributes:
-        resource: qualified plural of the kind, with a subresource such as "pods/status" if the rpc has one.
+        resource: qualified plural of the kind, with a subresource such as "pods/status" if the rpc has one; or a
+            path such as "/metrics", which `nonResourceURLs` grant.
         verb: lower-case name of the rpc.
         attributes: those of a request about all objects.
     """
@@ -62,6 +64,8 @@ class ApiMethod:
         plural, _, group = self._qualified.partition(".")
         rbac_verb, rpc_subresource = _RBAC_NAMES.get(verb, (verb, ""))
         self.attributes = Attributes(rbac_verb, plural, group, subresource or rpc_subresource)
+        if resource.startswith("/"):
+            self.attributes = Attributes(verb, path=resource)
 
     @cached_property
     def _rpc(self) -> MethodDescriptor | None:
@@ -77,7 +81,7 @@ class ApiMethod:
     def path(self) -> str:
         """The gRPC path."""
         if self._kind is None or self._rpc is None:
-            return f"/{self.resource}/{self.verb}"
+            return self.attributes.path or f"/{self.resource}/{self.verb}"
         return f"/{self._kind.service}/{self._rpc.name}"
 
     def decode_request(self, request: object) -> object:
@@ -109,7 +113,7 @@ class ApiMethod:
         permission in the whole cluster.
         """
         common = self.attributes
-        if request is None:
+        if request is None or common.path:
             return common
         fields, identity_of = _layout(request.__class__)
         if self.takes_stream and "start" not in fields:

@@ -124,7 +124,10 @@ _SYSTEM: dict[str, list[PolicyRule]] = {
         rule(READ, _EXTENSIONS, "customresourcedefinitions"),
     ],
     "system:public-info-viewer": [_paths("get", "/healthz /livez /readyz /version")],
-    "system:monitoring": [_paths("get", "/healthz /healthz/* /livez /livez/* /metrics /readyz /readyz/*")],
+    "system:monitoring": [
+        _paths("get", "/healthz /healthz/* /livez /livez/* /metrics /readyz /readyz/*"),
+        rule("get", _CORE, "nodes/metrics"),
+    ],
     "system:basic-user": [
         rule("create", _AUTHZ, "selfsubjectaccessreviews selfsubjectrulesreviews"),
         rule("create", _AUTHN, "selfsubjectreviews"),

@@ -75,6 +75,7 @@ def programs(given: Node) -> list[Program]:
         f"--metrics-address={machine.address}:10255",
         f"--container-runtime-endpoint=unix://{machine.containerd_socket}",
         f"--root-dir={machine.home / 'nodeagent'}",
+        "--collector-log-dir=/var/log",
         f"--cgroup-root={given.cgroup}",
         f"--pod-manifest-path={given.manifests}",
         f"--cni-conf-dir={machine.home / 'cni'}",

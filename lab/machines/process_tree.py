@@ -26,6 +26,7 @@ from lab.machines.launcher import Order
 # both versions of cgroups, the machine sees the older one alone, since crun refuses a mixture. Even an empty folder
 # named "unified" is one. With systemd-resolved, /etc/resolv.conf is a link into the computer's /run. Mounts are cut off
 # from the computer's first, and then shared, as systemd does, so that `mountPropagation` works within the machine.
+# /var/log is the machine's own too: the logs of its pods appear there, and collectors keep their positions there.
 _BOOT = """\
 set -e
 mount --make-rprivate /
@@ -48,6 +49,8 @@ case $resolver in /run/*) mkdir -p "${resolver%/*}" && : >"$resolver" ;; esac
 mount --bind "$2/hosts" /etc/hosts
 mkdir -p /var/lib/cni "$2/cni-cache"
 mount --bind "$2/cni-cache" /var/lib/cni
+mkdir -p "$2/var-log"
+mount --bind "$2/var-log" /var/log
 mount --make-rshared /
 """
 CGROUPS = Path("/sys/fs/cgroup")

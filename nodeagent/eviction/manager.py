@@ -77,7 +77,7 @@ class EvictionManager:
         self._clock = clock
         self._workers = workers
         self._on_change = on_change
-        self._image_root = config.root
+        self.image_root = config.root
         limits = [
             *thresholds.hard(config.eviction_hard),
             *thresholds.soft(config.eviction_soft, config.eviction_soft_grace_s),
@@ -88,7 +88,7 @@ class EvictionManager:
     def observe(self) -> list[Threshold]:
         """Measure the machine; return the thresholds that call for an eviction."""
         before = self.state.pressure
-        due = self.state.update(signals.measure(self._config.root, self._image_root), self._clock.monotonic())
+        due = self.state.update(signals.measure(self._config.root, self.image_root), self._clock.monotonic())
         if self.state.pressure != before:
             log.warning("pressure on the node changed", conditions=self.state.pressure.names)
             self._on_change()
@@ -97,7 +97,7 @@ class EvictionManager:
     async def run(self) -> None:
         """Protect the node until cancelled."""
         images_due = self._clock.monotonic() + IMAGES_PERIOD_S
-        self._image_root = await self._find_image_root()
+        self.image_root = await self._find_image_root()
         while True:
             due = self.observe()
             if due:
@@ -121,7 +121,7 @@ class EvictionManager:
             if freed and threshold not in self.observe():
                 return
         if threshold.signal in (DISK, IMAGE_DISK):
-            while await self._purge_deleted_volume(self._config.root if threshold.signal == DISK else self._image_root):
+            while await self._purge_deleted_volume(self._config.root if threshold.signal == DISK else self.image_root):
                 if threshold not in self.observe():
                     return
         candidates = ranking.ranked(await self._measure(threshold.signal), threshold.signal)

@@ -66,6 +66,7 @@ class Measured:
         disk_bytes: size of its writable layer; for the node, what is used of its disk.
         disk_limit_bytes: size of the node's disk.
         network_cgroup: for a pod with a network of its own, a cgroup with a process in it.
+        claims: for a pod, the name of each volume with a claim, and the claim's.
     """
 
     cgroup: str
@@ -80,6 +81,7 @@ class Measured:
     disk_bytes: int = 0
     disk_limit_bytes: int = 0
     network_cgroup: str = ""
+    claims: tuple[tuple[str, str], ...] = ()
 
     @property
     def labels(self) -> tuple[str, ...]:
@@ -95,19 +97,19 @@ class CAdvisorMetrics(Collector):
         """Create it; `cgroups` returns what is measured, and is called in the thread of the request."""
         self._mount = mount
         self._cgroups = cgroups
-        self._registry = CollectorRegistry()
-        self._registry.register(self)
+        self.registry = CollectorRegistry()
+        self.registry.register(self)
 
     def page(self) -> str:
         """Return the metrics in the text format of Prometheus."""
-        return generate_latest(self._registry).decode()
+        return generate_latest(self.registry).decode()
 
     def describe(self) -> Iterable[Metric]:
         """Return nothing, so that the registration does not collect."""
         return []
 
-    @override
-    def collect(self) -> Iterator[Metric]:
+    def read(self) -> list[tuple[Measured, CgroupUsage]]:
+        """Return the usage of each cgroup."""
         uses: list[tuple[Measured, CgroupUsage]] = []
         for each in self._cgroups():
             try:
@@ -115,6 +117,19 @@ class CAdvisorMetrics(Collector):
             except (OSError, KeyError, ValueError):
                 # It has just ended.
                 continue
+        return uses
+
+    def traffic_of(self, owner: Measured) -> dict[str, tuple[network.Traffic, network.Traffic]]:
+        """Return received and sent traffic by device; empty for a container, or a pod in the node's network."""
+        if not owner.pod:
+            # Traffic of pods passes a device of the node as well, and counts for them.
+            return {name: both for name, both in network.of_process(os.getpid()).items() if not name.startswith("veth")}
+        pid = cgroup.first_process(self._mount, owner.network_cgroup) if owner.network_cgroup else None
+        return dict(network.of_process(pid)) if pid else {}
+
+    @override
+    def collect(self) -> Iterator[Metric]:
+        uses = self.read()
         for name, (text, value) in _COUNTERS.items():
             counter = CounterMetricFamily(name, text, labels=LABELS)
             for each, use in uses:
@@ -138,18 +153,12 @@ class CAdvisorMetrics(Collector):
             "Memory limit.",
             ((each, each.memory_limit_bytes) for each in containers),
         )
-        yield from self._traffic([each for each, _ in uses if each.network_cgroup or not each.pod])
+        yield from self._traffic([each for each, _ in uses])
         yield GaugeMetricFamily("machine_cpu_cores", "CPUs of the machine.", len(os.sched_getaffinity(0)))
         yield GaugeMetricFamily("machine_memory_bytes", "Memory of the machine.", memory_info()["MemTotal"])
 
     def _traffic(self, owners: list[Measured]) -> Iterator[Metric]:
-        found = []
-        for each in owners:
-            # The agent has the network of its node.
-            pid = cgroup.first_process(self._mount, each.network_cgroup) if each.pod else os.getpid()
-            devices = network.of_process(pid) if pid else {}
-            # Traffic of pods passes a device of the node as well, and counts for them.
-            found += [(each, name, both) for name, both in devices.items() if each.pod or not name.startswith("veth")]
+        found = [(each, name, both) for each in owners for name, both in self.traffic_of(each).items()]
         for way, direction in enumerate(_DIRECTIONS):
             for suffix, attribute in _TRAFFIC.items():
                 text = f"Cumulative {suffix.replace('_', ' ')} of the network."

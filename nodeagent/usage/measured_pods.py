@@ -47,6 +47,12 @@ def measured_pods(
             pod_uid=pod.metadata.uid,
             namespace=pod.metadata.namespace,
             network_cgroup=own_network,
+            started_at=pod.status.start_time.seconds or pod.metadata.creation_timestamp.seconds,
+            claims=tuple(
+                (each.name, claim)
+                for each in pod.spec.volumes
+                if (claim := each.volume_source.persistent_volume_claim.claim_name)
+            ),
         )
         yield whole
         for record in runtime.alive:

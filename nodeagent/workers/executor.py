@@ -18,6 +18,7 @@ from steersman.core.v1.service_pb2 import Service
 
 from nodeagent.config import AgentConfig
 from nodeagent.cri.images import ImageService, PresentImage, pull_policy
+from nodeagent.cri.log_links import LogLinks
 from nodeagent.cri.runtime import PodIdentity, RuntimeService
 from nodeagent.devices.manager import DeviceManager
 from nodeagent.errors import ContainerStartError, ImageError, RuntimeFailedError, VolumeError
@@ -101,6 +102,8 @@ class Executor:
         self._archive = archive
         self._clock = clock
         self._folders = NodePaths(config.root)
+        self._masked_paths = _thermal_counters()
+        self.log_links = LogLinks(self._folders, config.log_directory)
         self.volumes = VolumeManager(self._folders)
         self._image_volumes = ImageVolumes(config.runtime_endpoint, self._folders)
         self.cgroups = Cgroups(config.cgroup_root, pod_pids_max=config.pod_pids_max)
@@ -301,6 +304,7 @@ class Executor:
             image.user or image.uid or 0,
             self._folders.seccomp_profiles,
             self.cgroups.unified,
+            self._masked_paths,
         )
         config = container_config.build_container_config(pod, container, where)
         try:
@@ -315,6 +319,8 @@ class Executor:
         except RuntimeFailedError as error:
             self._event(pod, "Warning", "Failed", f"Error: {error.message}", container)
             raise ContainerStartError("RunContainerError", error.message) from error
+        identity = PodIdentity(uid=pod.metadata.uid, namespace=namespace, name=pod.metadata.name)
+        await in_thread(self.log_links.add, identity, container.name, attempt, container_id)
         self._event(pod, "Normal", "Started", f"Started container {container.name}", container)
         log.info(
             "container started", pod=f"{pod.metadata.namespace}/{pod.metadata.name}", container=container.name,
@@ -474,6 +480,12 @@ class Executor:
         # Remove the directory last, because housekeeping finds leftovers by it.
         await in_thread(self.volumes.remove, identity.uid)
         self.release(identity.uid)
+
+
+def _thermal_counters() -> list[str]:
+    """Return the directories that count the throttling of each CPU, which reveals the load of other pods."""
+    found = Path("/sys/devices/system/cpu").glob("cpu[0-9]*/thermal_throttle")
+    return [str(path) for path in sorted(found, key=lambda path: int(path.parent.name.removeprefix("cpu")))]
 
 
 def _node_hosts() -> str:

@@ -324,6 +324,8 @@ class PodManager:
             await self._static.remove_strays(self._informer.list())
             for worker in list(self._workers.values()):
                 await self._rotation.rotate(worker.identity, worker.runtime, worker.pod)
+            pods = [(worker.identity, worker.runtime) for worker in self._workers.values()]
+            await asyncio.to_thread(executor.log_links.reconcile, pods)
             with contextlib.suppress(RuntimeFailedError):
                 running = await self._tools.runtime.list_pods()
                 for uid in await asyncio.to_thread(executor.known):

@@ -86,6 +86,7 @@ class PodWorker:
         self._refresh = False
         self._publisher = mirror or StatusWriter(tools.api, tools.clock, tools.metrics)
         self._prober = Prober(tools.handlers, tools.recorder, tools.clock, self.wake)
+        self.probe_counts = self._prober.counts
         self._finished_actions = 0
         self._launcher = ContainerStarter(identity, tools, lambda: self.runtime, self._action_finished)
         self._stops = ContainerStopper(identity, tools, self._action_finished)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass
 from urllib.parse import quote, urljoin, urlsplit
 
@@ -28,6 +28,8 @@ HOOK_USER_AGENT = "kube-lifecycle/1.34"
 _UNESCAPED = "/%!$&'()*+,;=:@[]"
 # The request has no body, so Go's client drops these headers.
 _BODY_HEADERS = frozenset({"Content-Length", "Transfer-Encoding", "Trailer"})
+_PROBE_HEADERS = {"User-Agent": USER_AGENT, "Accept": "*/*", "Connection": "close"}
+_HOOK_HEADERS = {"User-Agent": HOOK_USER_AGENT, "Accept": "*/*", "Accept-Encoding": "gzip"}
 
 
 @dataclass(frozen=True)
@@ -150,7 +152,7 @@ async def _http(action: HTTPGetAction, target: ProbeTarget, *, is_hook: bool) ->
     url = f"{(action.scheme or 'HTTP').lower()}://{place}:{_port(action.port, target.container)}{path}"
     for _ in range(REDIRECTS_MAX + 1):
         try:
-            response = await _get(url, action.http_headers, HOOK_USER_AGENT if is_hook else USER_AGENT)
+            response = await _get(url, action.http_headers, _HOOK_HEADERS if is_hook else _PROBE_HEADERS)
         except http_client.RequestFailed as error:
             return ProbeResult(False, f"GET {url}: {error}")
         status = response.status
@@ -166,7 +168,7 @@ async def _http(action: HTTPGetAction, target: ProbeTarget, *, is_hook: bool) ->
     return ProbeResult(False, f"HTTP probe failed with statuscode: {status}")
 
 
-async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> http_client.Response:
+async def _get(url: str, given: Sequence[HTTPHeader], defaults: Mapping[str, str]) -> http_client.Response:
     """Return the response to a GET request, without reading its body."""
     parts = urlsplit(url)
     context: ssl.SSLContext | None = None
@@ -178,7 +180,6 @@ async def _get(url: str, given: Sequence[HTTPHeader], user_agent: str) -> http_c
     own = [(each.name.title(), each.value.strip(" \t")) for each in given if each.name.title() not in _BODY_HEADERS]
     # A name may stand twice, and an empty value removes a default. Neither is true of the host.
     headers = [("Host", next((value for name, value in own if name == "Host" and value), parts.netloc))]
-    defaults = {"User-Agent": user_agent, "Accept": "*/*", "Connection": "close"}
     headers += [(name, value) for name, value in defaults.items() if name not in dict(own)]
     headers += [(name, value) for name, value in own if name != "Host" and (value or name not in defaults)]
     path = quote(parts.path or "/", _UNESCAPED) + (f"?{quote(parts.query, _UNESCAPED + '?')}" if parts.query else "")

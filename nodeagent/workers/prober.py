@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from datetime import datetime
@@ -54,6 +55,8 @@ class Prober:
         self._tasks: dict[str, list[asyncio.Task[None]]] = {}
         self._started: dict[str, asyncio.Event] = {}
         self.health: dict[str, ContainerHealth] = {}
+        # By the name of the container, the kind of the probe, and its result.
+        self.counts: Counter[tuple[str, str, str]] = Counter()
 
     def begin(self, probed: ProbeReport, known: ContainerHealth | None = None) -> None:
         """Start to probe a container. Idempotent by container ID.
@@ -109,6 +112,8 @@ class Prober:
         if age_s < cadence.initial_delay_s:
             await self._clock.sleep(cadence.initial_delay_s - age_s)
         async for answer in self._answers(probed, purpose, probe, cadence):
+            result = "successful" if answer.ok else "failed" if answer.is_conclusive else "unknown"
+            self.counts[container.name, purpose.value, result] += 1
             if not answer.ok:
                 self._recorder.event(
                     probed.pod,

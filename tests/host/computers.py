@@ -46,7 +46,7 @@ PREFIX = "198.18.2"
 SWITCH = f"{PREFIX}.254"
 # Folders that each computer has for itself, by the names of their copies.
 FOLDERS = {"etc": Path("/etc/steersman"), "data": Path("/var/lib/steersman"), "cni": Path("/var/lib/cni")}
-TOPS = {"etc": Path("/etc"), "lib": Path("/var/lib")}
+TOPS = {"etc": Path("/etc"), "lib": Path("/var/lib"), "log": Path("/var/log")}
 CGROUPS = Path("/sys/fs/cgroup")
 
 

@@ -129,7 +129,9 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_any_computer(tm
         assert a.steer("get", "daemonset", "ingress", "-n", "kube-system", "-o", f"jsonpath={probe}").strip() == "2"
         assert "RUNNING" in a.steer("status")
 
+        assert c.run("mountpoint", "/var/log/pods").code == 0
         c.steer("reset", "--yes")
+        assert "/var/log/" not in c.run("cat", "/proc/mounts").out
         assert ready_nodes(a) == {"a", "b", "d"}
         eventually_sync(lambda: measured_nodes(b) == {"a", "b", "d"}, 60)
         assert (

@@ -1,5 +1,6 @@
 """kubectl on a lab: from the user's machine with its streams, and from inside through the Service `kubernetes`."""
 
+import json
 import os
 import pty
 import random
@@ -154,3 +155,54 @@ def test_pods_reach_the_addon_while_it_is_on(kubectl):
 
     lab.steer("addons", "disable", "kube-api", "--name", lab.name)
     assert [port["name"] for port in lab.json("service", "kubernetes")["spec"]["ports"]] == ["grpc"]
+
+
+def test_monitoring_needs_a_token_with_the_permission(kubectl):
+    lab = kubectl.lab
+    [node] = lab.lab.nodes
+    lab.steer("create", "serviceaccount", "scraper")
+    token = lab.steer("create", "token", "scraper").strip()
+
+    def get(path, *options):
+        words = ["curl", "-s", "--noproxy", "*", "--cacert", lab.lab.pki / "ca.crt", "-w%{http_code}", *options]
+        said = lab.inside(node, *words, f"https://{node.address}:10250{path}").out
+        return int(said[-3:]), said[:-3]
+
+    bearer = ("--oauth2-bearer", token)
+    assert [get("/metrics", *each)[0] for each in ((), ("--oauth2-bearer", "x"), bearer)] == [401, 401, 403]
+    scraper = "--as=system:serviceaccount:default:scraper"
+    assert b"Forbidden" in kubectl("get", scraper, "--raw=/metrics", code=1)
+    lab.steer(
+        "create", "clusterrolebinding", "scraper", "--clusterrole=system:monitoring", "--serviceaccount=default:scraper"
+    )
+    eventually_sync(lambda: 'kubelet_node_name{node="n1"}' in get("/metrics", *bearer)[1], 30)
+    for path in ("/metrics/cadvisor", "/metrics/resource", "/metrics/probes?a=b"):
+        assert 'pod="web-' in get(path, *bearer)[1]
+    assert [get(path, *bearer)[0] for path in ("/stats/summary", "/pods", "/metrics/none")] == [403, 403, 404]
+    assert get("/metrics", "-XPOST", *bearer)[0] == 405
+    assert get("/healthz", "--cert", lab.lab.pki / "admin.pem") == (200, "ok")
+    assert b"apiserver_calls_total" in kubectl("get", scraper, "--raw=/metrics")
+
+    proxy = "--raw=/api/v1/nodes/n1:10250/proxy"
+    assert b"Forbidden" in kubectl("get", scraper, f"{proxy}/metrics", code=1)
+    assert b"NotFound" in kubectl("get", f"{proxy}/none", code=1)
+    summary = json.loads(kubectl("get", f"{proxy}/stats/summary"))
+    [echo] = [pod for pod in summary["pods"] if pod["podRef"]["name"] == "echo"]
+    assert 0 < echo["containers"][0]["memory"]["workingSetBytes"] < summary["node"]["memory"]["workingSetBytes"]
+
+
+def test_a_log_collector_finds_the_logs_below_var_log(kubectl):
+    script = (
+        "grep hello /var/log/containers/echo_default_echo-*.log && grep hello /var/log/pods/default_echo_*/echo/0.log"
+    )
+    container = {"name": "main", "image": "steersman.local/busybox:1", "command": ["sh", "-c", script]}
+    container["volumeMounts"] = [{"name": "logs", "mountPath": "/var/log", "readOnly": True}]
+    spec = {"containers": [container], "volumes": [{"name": "logs", "hostPath": {"path": "/var/log"}}]}
+    pod = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "collector"},
+        "spec": {**spec, "restartPolicy": "Never"},
+    }
+    kubectl.lab.steer("apply", "-f-", stdin=json.dumps(pod))
+    kubectl("wait", "pod/collector", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=100s")

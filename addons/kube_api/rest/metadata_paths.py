@@ -15,7 +15,7 @@ from steersman.authentication.v1 import TokenIssuer
 from addons.kube_api.callers import Caller
 from addons.kube_api.encoding.bodies import JSON
 from addons.kube_api.encoding.json_form import Document
-from addons.kube_api.rest import discovery, openapi
+from addons.kube_api.rest import discovery, monitoring, openapi
 from addons.kube_api.rest.call import CALL_TIMEOUT_S
 from addons.kube_api.rest.resources import Groups
 
@@ -52,7 +52,7 @@ async def answer(request: web.BaseRequest, path: Sequence[str], groups: Groups, 
         case [".well-known", "openid-configuration"]:
             return _json(_openid_configuration(await _issuer(caller), request.host))
     document = discovery.document(groups, path, request.host)
-    return _json(document) if document is not None else None
+    return _json(document) if document is not None else await monitoring.answer(path, caller)
 
 
 def _json(document: Document, media_type: str = JSON) -> web.Response:

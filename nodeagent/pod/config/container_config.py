@@ -53,6 +53,7 @@ class ContainerInputs:
         image_user: default user of the image: its id or name.
         seccomp_profiles: folder of the node's seccomp profiles.
         has_cgroup_v2: whether the node has cgroup v2.
+        masked_paths: paths of the node's hardware to hide, besides `MASKED_PATHS`.
     """
 
     attempt: int
@@ -66,6 +67,7 @@ class ContainerInputs:
     image_user: int | str = 0
     seccomp_profiles: Path = field(default_factory=Path)
     has_cgroup_v2: bool = False
+    masked_paths: Sequence[str] = ()
 
 
 def log_path(name: str, attempt: int) -> str:
@@ -167,7 +169,7 @@ def _secure(config: cri.ContainerConfig, pod: Pod, context: SecurityContext, pla
             security.selinux_options.CopyFrom(selinux(owner.se_linux_options))
     if not context.privileged:
         # Also for procMount Unmasked, which is safe only in a user namespace: there is none.
-        security.masked_paths.extend(MASKED_PATHS)
+        security.masked_paths.extend([*MASKED_PATHS, *place.masked_paths])
         security.readonly_paths.extend(READONLY_PATHS)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+
 import csi
 from prometheus_client import CollectorRegistry, Gauge
 
@@ -13,6 +15,10 @@ _UNITS = {
     csi.VolumeUsage.BYTES: {"total": "capacity_bytes", "available": "available_bytes", "used": "used_bytes"},
     csi.VolumeUsage.INODES: {"total": "inodes", "available": "inodes_free", "used": "inodes_used"},
 }
+_SUMMARY_NAMES = {
+    csi.VolumeUsage.BYTES: {"total": "capacityBytes", "available": "availableBytes", "used": "usedBytes"},
+    csi.VolumeUsage.INODES: {"total": "inodes", "available": "inodesFree", "used": "inodesUsed"},
+}
 
 
 class VolumeUsage:
@@ -20,10 +26,19 @@ class VolumeUsage:
 
     def __init__(self, volumes: CSIVolumes, registry: CollectorRegistry) -> None:
         self._volumes = volumes
+        self._measured: Mapping[tuple[str, str], Iterable[csi.VolumeUsage]] = {}
         self._gauges = {
             name: Gauge(f"kubelet_volume_stats_{name}", f"{name} of a volume.", _LABELS, registry=registry)
             for unit in _UNITS.values()
             for name in unit.values()
+        }
+
+    def figures_of(self, namespace: str, claim: str) -> dict[str, int]:
+        """Return the last measurement of a claim, under the names of /stats/summary; empty if there is none."""
+        return {
+            name: getattr(usage, field)
+            for usage in self._measured.get((namespace, claim), ())
+            for field, name in _SUMMARY_NAMES.get(usage.unit, {}).items()
         }
 
     async def measure(self) -> None:
@@ -35,6 +50,7 @@ class VolumeUsage:
                     found[(record.namespace, record.claim)] = await self._volumes.usage(user, record)
                 except PluginError:
                     continue
+        self._measured = found
         for gauge in self._gauges.values():
             gauge.clear()
         for claim, usages in found.items():

@@ -9,7 +9,7 @@ import logging
 import mmap
 import socket
 import ssl
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from pathlib import Path
 
 from grpcwire.server.connection_limits import ConnectionLimiter
@@ -22,6 +22,9 @@ ACCEPTED_AT_ONCE = 8
 ACCEPT_AGAIN_S = 1.0
 # Time for another process to accept a connection. More than a turn of its event loop usually takes.
 HAND_OVER_S = 0.005
+
+OtherProtocol = Callable[[socket.socket], Awaitable[bool]]
+"""Serves a new connection to its end and returns True, or leaves it unread for gRPC. May raise OSError."""
 
 log = logging.getLogger(__name__)
 
@@ -140,9 +143,12 @@ class Listener:
             self._sockets = _bind(address)
         self.port = 0 if path else int(self._sockets[0].getsockname()[1])
 
-    def start(self, make: Callable[[], ServerConnection], limiter: ConnectionLimiter) -> None:
+    def start(
+        self, make: Callable[[], ServerConnection], limiter: ConnectionLimiter, other: OtherProtocol | None = None
+    ) -> None:
         """Accept connections within the limits of `limiter`. `make` creates the protocol of a new one."""
         self._make, self._limiter = make, limiter
+        self._other = other
         for bound in self._sockets:
             bound.setblocking(False)
             asyncio.get_running_loop().add_reader(bound, self._accept, bound)
@@ -209,6 +215,10 @@ class Listener:
         connection.on_identity = functools.partial(self._limiter.identify, entry)
         connection.on_lost = forget
         try:
+            if self._other is not None and await self._other(accepted):
+                forget()
+                accepted.close()
+                return
             await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: connection,
                 accepted,

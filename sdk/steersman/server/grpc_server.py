@@ -9,7 +9,7 @@ import grpc
 from grpc_health.v1 import health, health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection_pb2_grpc
 from grpcwire.server.connection_limits import ConnectionLimiter, max_connections
-from grpcwire.server.listener import BindError, Listener, SharedSockets
+from grpcwire.server.listener import BindError, Listener, OtherProtocol, SharedSockets
 from grpcwire.server.method_table import MethodTable
 from grpcwire.server.server_connection import BUFFERED_MAX, Limits, ServerConnection
 
@@ -33,12 +33,13 @@ class GrpcwireServer(MethodTable):
         connections: the open connections.
     """
 
-    def __init__(self, limits: Limits, shared: SharedSockets | None = None) -> None:
+    def __init__(self, limits: Limits, shared: SharedSockets | None = None, other: OtherProtocol | None = None) -> None:
         """Create a server without handlers."""
         super().__init__()
         self._shared = shared
         self.connections: set[ServerConnection] = set()
         self._limits = limits
+        self._other = other
         self._listeners: list[Listener] = []
 
     def listen(self, address: str, tls: TLSFiles | None, *, require_client: bool) -> int:
@@ -52,7 +53,9 @@ class GrpcwireServer(MethodTable):
         """Accept connections."""
         limiter = ConnectionLimiter(max_connections())
         for listener in self._listeners:
-            listener.start(lambda: ServerConnection(self.open_call, self._limits, self.connections), limiter)
+            listener.start(
+                lambda: ServerConnection(self.open_call, self._limits, self.connections), limiter, self._other
+            )
 
     async def stop(self, grace_s: float) -> None:
         """Accept no more calls, and cancel the open ones after `grace_s` seconds."""
@@ -84,6 +87,7 @@ class GrpcServer:
         message_bytes_max: int = MESSAGE_BYTES_MAX,
         buffered_bytes_max: int = BUFFERED_MAX,
         shared: SharedSockets | None = None,
+        other_protocol: OtherProtocol | None = None,
     ) -> None:
         """Create a server.
 
@@ -97,6 +101,7 @@ class GrpcServer:
                 read.
             shared: sockets that this process shares with others; `listen` uses them for their addresses. Not for
                 grpcio.
+            other_protocol: gets each new connection first, for a second protocol at the same port. Not for grpcio.
 
         Raises:
             UnknownTransportError: STEER_TRANSPORT has an invalid value.
@@ -104,7 +109,7 @@ class GrpcServer:
         limits = Limits(message_bytes_max, buffered_bytes=buffered_bytes_max)
         self._shared = shared
         self._server: GrpcwireServer | GrpcioServer = (
-            GrpcwireServer(limits, shared)
+            GrpcwireServer(limits, shared, other_protocol)
             if transport.selected() == transport.GRPCWIRE
             else GrpcioServer(message_bytes_max)
         )

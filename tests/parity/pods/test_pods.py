@@ -25,7 +25,7 @@ SIDES = ("kubernetes", "steersman")
 ENTRIES = tomllib.loads((Path(__file__).parent.parent / "differences.toml").read_text())["difference"]
 INTENDED = [Finding(**pattern) for entry in ENTRIES for pattern in entry.get("requests", [])]
 # These depend on the machine's kernel.
-OPTIONAL = ("hugepage", "swap", "thermal_throttle")
+OPTIONAL = ("hugepage", "swap")
 
 
 @pytest.fixture(scope="module")

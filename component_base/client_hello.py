@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+import socket
+
+HANDSHAKE_S = 10.0
 RECORD_HEADER_BYTES = 5
 _HANDSHAKE, _ALPN = 22, 16
 # The record's header, the type and length of the message, the version and the random bytes.
@@ -42,3 +46,24 @@ def _split(data: bytes, length_bytes: int) -> tuple[bytes, bytes]:
     """Return a value that its length precedes, and the rest."""
     end = length_bytes + int.from_bytes(data[:length_bytes], "big")
     return data[length_bytes:end], data[end:]
+
+
+async def peek_record(connection: socket.socket) -> bytes:
+    """Return the first TLS record of a connection, and leave it unread. Raises OSError, also at the timeout."""
+    async with asyncio.timeout(HANDSHAKE_S):
+        size = record_size(await _peek(connection, RECORD_HEADER_BYTES))
+        record = await _peek(connection, size) if size else b""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, 1)
+    return record
+
+
+async def _peek(connection: socket.socket, size: int) -> bytes:
+    """Return the first bytes once all have arrived; fewer if the client ends before."""
+    loop, is_readable = asyncio.get_running_loop(), asyncio.Event()
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, size)
+    loop.add_reader(connection.fileno(), is_readable.set)
+    try:
+        await is_readable.wait()
+    finally:
+        loop.remove_reader(connection.fileno())
+    return connection.recv(size, socket.MSG_PEEK)

@@ -1,0 +1,1 @@
+"""The pages that monitoring programs read from a kubelet, over HTTPS and through the apiserver."""
