@@ -146,4 +146,12 @@ def _rank(obj: Object) -> str:
     conditions = {name: each["status"] for name, each in status.get("conditions", {}).items()}
     labels = {key: value for key, value in metadata.get("labels", {}).items() if not key.startswith("topology.")}
     traits = [labels, spec.get("nodeName"), status.get("phase"), conditions, obj.get("ports")]
-    return json.dumps([*traits, obj.get("addressType"), sorted(obj["events"])], sort_keys=True)
+    traits += [obj.get("addressType"), sorted(obj["events"]), "ownerReferences" in metadata, _without_empty(spec)]
+    return json.dumps(traits, sort_keys=True)
+
+
+def _without_empty(value: Any) -> Any:
+    """Return data without the empty structs that only Kubernetes prints."""
+    if isinstance(value, dict):
+        return {key: _without_empty(inner) for key, inner in value.items() if inner != {}}
+    return [_without_empty(each) for each in value] if isinstance(value, list) else value

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import random
+from itertools import takewhile
 from typing import Any
 
 from tests.parity.scenario import Scenario, parse
@@ -66,7 +67,7 @@ def generate(seed: int) -> Scenario:
     lines = [f"== seed {seed}"]
     verbs: list[str] = []
     for _ in range(STEPS):
-        verbs.append(chance.choice(VERBS[kind]) if verbs and verbs[-1] != "delete" else "apply")
+        verbs.append(_next_verb(chance, kind, verbs))
         lines.append(_command(chance, verbs[-1], kind, verbs.count(verbs[-1])))
         # A ReplicaSet keeps the pods of earlier templates, and chance decides which of them it deletes.
         is_mixed = kind in ("replicaset", "rc") and verbs[-1] in ("apply", "patch", "edit") and len(verbs) > 1
@@ -75,6 +76,15 @@ def generate(seed: int) -> Scenario:
             lines.append(_DELETE_PODS)
     [scenario] = parse("random", "\n".join(lines))
     return scenario
+
+
+def _next_verb(chance: random.Random, kind: str, earlier: list[str]) -> str:
+    since_deletion = list(takewhile(lambda verb: verb != "delete", reversed(earlier)))
+    if not since_deletion:
+        return "apply"
+    verb = chance.choice(VERBS[kind])
+    # kubectl's apply keeps the fields that an undo has brought back (differences.toml).
+    return "patch" if verb == "apply" and "undo" in since_deletion else verb
 
 
 def _command(chance: random.Random, verb: str, kind: str, count: int) -> str:
