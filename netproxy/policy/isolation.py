@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from ipaddress import ip_address, ip_network
 from typing import TYPE_CHECKING, NamedTuple
 
 from steersman.core.v1 import Namespace, Pod
@@ -43,6 +44,11 @@ class NetworkBlock(NamedTuple):
 
     network: Network
     excepted: tuple[Network, ...] = ()
+
+    def includes(self, address: AddressArgument) -> bool:
+        """Return whether an address is in the network, and in none of the exceptions."""
+        parsed = ip_address(address)
+        return parsed in ip_network(self.network) and not any(parsed in ip_network(each) for each in self.excepted)
 
 
 class Admission(NamedTuple):
@@ -119,6 +125,7 @@ class _Pods:
         self._pods: defaultdict[str, list[_PodEntry]] = defaultdict(list)
         self._by_label: defaultdict[tuple[str, str, str], list[_PodEntry]] = defaultdict(list)
         self._groups: dict[tuple[str, tuple[bytes, ...]], _PodGroup] = {}
+        self._blocks: dict[NetworkBlock | None, _PodGroup] = {}
         for pod in pods:
             addresses = [each.ip for each in pod.status.pod_ips] or [pod.status.pod_ip]
             address = next(filter(None, (address_of(text, family) for text in addresses)), None)
@@ -144,6 +151,14 @@ class _Pods:
             found = (each for peer in peers for each in self.select(self._names(peer, namespace), peer.pod_selector))
             self._groups[key] = _PodGroup({each.address: each.pod for each in found})
         return self._groups[key]
+
+    def within(self, block: NetworkBlock | None) -> _PodGroup:
+        """Return the pods in a network; None: all."""
+        if block not in self._blocks:
+            every = (each for entries in self._pods.values() for each in entries)
+            found = (each for each in every if block is None or block.includes(each.address))
+            self._blocks[block] = _PodGroup({each.address: each.pod for each in found})
+        return self._blocks[block]
 
     def _names(self, peer: NetworkPolicyPeer, namespace: str) -> list[str]:
         if not peer.HasField("namespace_selector"):
@@ -187,7 +202,7 @@ def compile_isolation(
                 admission
                 for rule in spec.egress
                 for peers in _peers(rule.to, namespace, known, family)
-                for admission in _egress(peers, rule.ports)
+                for admission in _egress(peers, rule.ports, known)
             }
             for address, *_ in selected:
                 egress[address] |= admitted
@@ -243,9 +258,18 @@ def _named_port(pod: Pod | None, name: str, protocol: Protocol) -> int:
     return 0
 
 
-def _egress(peers: Peers, wanted: Sequence[NetworkPolicyPort]) -> list[Admission]:
-    """Return the admissions of an egress rule."""
-    if isinstance(peers, _PodGroup) and any(port.port.type != 0 for port in wanted):
-        return peers.as_destination(wanted)
+def _egress(peers: Peers, wanted: Sequence[NetworkPolicyPort], known: _Pods) -> list[Admission]:
+    """Return the admissions of an egress rule. The name of a port applies to the pods among its peers."""
+    named = [port for port in wanted if port.port.type != 0]
+    if isinstance(peers, _PodGroup):
+        if named:
+            return peers.as_destination(wanted)
+        return _numbered(peers.addresses, wanted)
+    return [*_numbered(peers, wanted), *(known.within(peers).as_destination(named) if named else ())]
+
+
+def _numbered(
+    peers: frozenset[AddressArgument] | NetworkBlock | None, wanted: Sequence[NetworkPolicyPort]
+) -> list[Admission]:
     ports = _ports(wanted, None)
-    return [] if ports is None else [Admission(peers.addresses if isinstance(peers, _PodGroup) else peers, ports)]
+    return [] if ports is None else [Admission(peers, ports)]

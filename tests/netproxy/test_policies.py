@@ -108,6 +108,14 @@ SCENARIOS: dict[str, tuple[str, set[str]]] = {
         "to: [{podSelector: {matchLabels: {app: api}}}]}]}",
         {way for way in all_ways() if way.startswith("web>")} - {"web>api:443"},
     ),
+    "to a named port of any pod": (
+        f"{{{WEB}, policyTypes: [Egress], egress: [{{ports: [{{port: https}}]}}]}}",
+        {"web>api:80", "web>far:80"},
+    ),
+    "to a named port of the pods in a network": (
+        f"{{{WEB}, policyTypes: [Egress], egress: [{{ports: [{{port: https}}], to: [{{ipBlock: {BLOCK}}}]}}]}}",
+        {"web>api:80", "web>far:80", "web>far:443"},
+    ),
 }
 
 
