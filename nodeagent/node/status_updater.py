@@ -243,7 +243,12 @@ class NodeStatusUpdater:
         state = NodeState(self._pressure(), problem, runtime.network_problem)
         del status.conditions[:]
         status.conditions.extend(conditions.conditions(state, before, self._clock.now()))
+        # An administrator offers an extended resource by adding it to the capacity.
+        offered = {name: amount.value for name, amount in status.capacity.items() if "/" in name}
+        for name in [name for name in status.allocatable if name not in status.capacity]:
+            del status.allocatable[name]
         for target, values in (
+            (status.allocatable, offered),
             (status.capacity, self._capacity.quantities()),
             (status.allocatable, self._capacity.allocatable(config.reserved)),
         ):
@@ -283,7 +288,7 @@ class NodeStatusUpdater:
             except Conflict:
                 # The informer's copy may be older than the last write of this agent.
                 latest = await self._api.nodes.get(self._config.node_name)
-                latest.status.CopyFrom(status)
+                latest.status.CopyFrom(await self._status(latest))
                 self._saw(await self._api.nodes.update_status(latest))
             self._reported_at = self._clock.monotonic()
         return self.network_ready.is_set() or not self.pod_cidrs()

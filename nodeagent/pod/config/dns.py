@@ -11,7 +11,10 @@ from steersman.core.v1.pod_pb2 import Pod
 SERVERS_MAX = 3
 SEARCHES_MAX = 32
 SEARCHES_CHARS_MAX = 2048
-HOSTS_HEADER = "# Written by Steersman."
+# Programs recognise a pod by these lines.
+HOSTS_HEADER = "# Kubernetes-managed hosts file."
+HOST_NETWORK_HEADER = "# Kubernetes-managed hosts file (host network)."
+ALIASES_HEADER = "# Entries added by HostAliases."
 
 
 @dataclass(frozen=True)
@@ -114,8 +117,9 @@ def hosts_file(pod: Pod, hostname: str, full_name: str, ips: Sequence[str]) -> s
 
 def node_hosts_file(pod: Pod, node_hosts: str) -> str:
     """Return the content of /etc/hosts for a pod in the node's network, from the node's own file."""
-    return "\n".join([HOSTS_HEADER, node_hosts.rstrip("\n"), *_aliases(pod)]) + "\n"
+    return "\n".join([HOST_NETWORK_HEADER, node_hosts.rstrip("\n"), *_aliases(pod)]) + "\n"
 
 
 def _aliases(pod: Pod) -> list[str]:
-    return [f"{alias.ip}\t" + "\t".join(alias.hostnames) for alias in pod.spec.host_aliases]
+    lines = [f"{alias.ip}\t" + "\t".join(alias.hostnames) for alias in pod.spec.host_aliases]
+    return ["", ALIASES_HEADER, *lines] if lines else []
