@@ -14,65 +14,15 @@ from steer.columns import custom
 from steer.columns.access import ACCESS
 from steer.columns.admission import ADMISSION
 from steer.columns.cells import AGE, NAME, SELECTOR, Column, age, containers, images, pairs
+from steer.columns.pods import POD
+from steer.columns.pods import pod_status as pod_status
 from steer.columns.storage_networking import RESOURCES
 from steer.columns.workloads import WORKLOADS
 
 if TYPE_CHECKING:
     from google.protobuf.message import Message
-    from steersman.core.v1 import Event, Node, Pod, Service
+    from steersman.core.v1 import Event, Node, Service
     from steersman.discovery.v1 import EndpointSlice
-
-
-def pod_status(pod: Pod) -> str:
-    """Return the status of a pod in one word, as kubectl shows it."""
-    if pod.metadata.HasField("deletion_timestamp"):
-        return "Terminating"
-    if pod.spec.scheduling_gates:
-        return "SchedulingGated"
-    for index, status in enumerate(pod.status.init_container_statuses):
-        state = status.state
-        if state.HasField("terminated"):
-            if state.terminated.exit_code == 0:
-                continue
-            return f"Init:{state.terminated.reason or f'ExitCode:{state.terminated.exit_code}'}"
-        if status.started and status.ready:
-            continue
-        if state.HasField("waiting") and state.waiting.reason not in ("", "PodInitializing"):
-            return f"Init:{state.waiting.reason}"
-        return f"Init:{index}/{len(pod.spec.init_containers)}"
-    word = str(pod.status.reason or pod.status.phase or "Unknown")
-    for status in reversed(pod.status.container_statuses):
-        if status.state.HasField("waiting") and status.state.waiting.reason:
-            word = status.state.waiting.reason
-        elif status.state.HasField("terminated"):
-            terminated = status.state.terminated
-            word = terminated.reason or f"ExitCode:{terminated.exit_code}"
-    return word
-
-
-def _ready(pod: Pod, _now: datetime) -> str:
-    # Sidecars, which are restartable init containers, count as containers.
-    sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
-    statuses = [*pod.status.container_statuses, *(s for s in pod.status.init_container_statuses if s.name in sidecars)]
-    return f"{sum(status.ready for status in statuses)}/{len(pod.spec.containers) + len(sidecars)}"
-
-
-def _readiness_gates(pod: Pod, _now: datetime) -> str:
-    true = {each.type for each in pod.status.conditions if each.status == "True"}
-    gates = pod.spec.readiness_gates
-    return f"{sum(gate.condition_type in true for gate in gates)}/{len(gates)}" if gates else "<none>"
-
-
-def _restarts(pod: Pod, now: datetime) -> str:
-    count = sum(s.restart_count for s in pod.status.container_statuses)
-    ended = [
-        s.last_state.terminated.finished_at
-        for s in pod.status.container_statuses
-        if s.last_state.HasField("terminated")
-    ]
-    if not count or not ended:
-        return str(count)
-    return f"{count} ({age(max(ended, key=lambda t: t.seconds), now)} ago)"
 
 
 def _node_status(node: Node, _now: datetime) -> str:
@@ -120,17 +70,7 @@ def _last_seen(event: Event, now: datetime) -> str:
 
 
 _COLUMNS: dict[str, list[Column]] = {
-    "Pod": [
-        NAME,
-        Column("READY", _ready),
-        Column("STATUS", lambda pod, _: pod_status(pod)),
-        Column("RESTARTS", _restarts),
-        AGE,
-        Column("IP", lambda pod, _: pod.status.pod_ip or "<none>", wide=True),
-        Column("NODE", lambda pod, _: pod.spec.node_name or "<none>", wide=True),
-        Column("NOMINATED NODE", lambda pod, _: pod.status.nominated_node_name or "<none>", wide=True),
-        Column("READINESS GATES", _readiness_gates, wide=True),
-    ],
+    "Pod": POD,
     "Node": [
         NAME,
         Column("STATUS", _node_status),
