@@ -36,11 +36,13 @@ from apiserver.flowcontrol import FlowController
 from apiserver.history import recorder
 from apiserver.history.cache_purger import CachePurger
 from apiserver.metrics import Metrics
+from apiserver.proxy.discovery import Discovery
+from apiserver.proxy.forwarder import API_SERVICES, Forwarder
 from apiserver.registry import autoscalers
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import RegistryDeps
-from apiserver.rpc import history, metrics_history, resources, token_issuer, version
+from apiserver.rpc import history, metrics_history, proxies, resources, token_issuer, version
 from apiserver.rpc import metrics as metrics_rpc
 from apiserver.rpc.certificates import CertificateHandlers
 from apiserver.rpc.heartbeats import HeartbeatHandlers
@@ -54,7 +56,7 @@ from apiserver.rpc.reviews import SERVICES as REVIEWS
 from apiserver.rpc.reviews import ReviewHandlers
 from apiserver.rpc.service_accounts import ServiceAccountHandlers
 from apiserver.rpc.start_gate import StartGate
-from apiserver.startup import authorization, rbac_reconcile, system_objects
+from apiserver.startup import authorization, rbac_policy, rbac_reconcile, system_objects
 from apiserver.startup.admission import admission_plugins
 from apiserver.storage import compaction, encryption_config
 from apiserver.storage.encryption import EncryptedStorage
@@ -128,7 +130,9 @@ class Apiserver:
         deps.autoscalers.use(self.registries[autoscalers.SERVICE].select)
         authorizer = authorization.authorizer(self.registries)
         accounts = _account_tokens(settings.tokens, self.registries, clock, deps.new_uid)
-        webhooks = WebhookCaller(ServerFinder(self.registries, node_channel, chance), deps.new_uid)
+        finder = ServerFinder(self.registries, node_channel, chance)
+        forwarder = Forwarder(self.registries, finder, settings.tls)
+        webhooks = WebhookCaller(finder, deps.new_uid)
         deps.admission.use(
             admission_plugins(
                 self.registries,
@@ -162,6 +166,7 @@ class Apiserver:
                 history.HistoryHandlers(
                     self._history, self._purger, pipeline, clock.sleep, self._custom.migrated
                 ).handler(),
+                proxies.handler(pipeline, forwarder, Discovery(self.registries[API_SERVICES], forwarder, clock)),
                 token_issuer.handler(settings.tokens.issuer, accounts.key_set()),
                 self._custom.services,
             ],
@@ -173,6 +178,7 @@ class Apiserver:
                 metrics_rpc.NODES,
                 metrics_history.SERVICE,
                 history.SERVICE,
+                proxies.SERVICE,
                 token_issuer.SERVICE,
                 version.SERVICE,
             ],
@@ -323,6 +329,7 @@ class Apiserver:
                     target_port=self._settings.advertise_port + (self.token_ports != self.ports),
                     cluster_ip=first_ip,
                 )
+                await system_objects.create(self.registries[authorization.ROLES], rbac_policy.authentication_reader())
                 break
             except errors.StorageFull as error:
                 if not self._gate.is_ready.is_set():

@@ -273,6 +273,10 @@ class NodeUnreachable(ApiserverError):
         self.node, self.why = node, why
 
 
+class ProxyFailed(ApiserverError):
+    """The pod, Service or aggregated API of a forwarded request does not respond."""
+
+
 class MetricsUnavailable(ApiserverError):
     """The database of metrics does not respond."""
 

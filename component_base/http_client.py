@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import re
+import socket
 import ssl
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -30,12 +32,14 @@ class Server:
         port: its port.
         name: name that the certificate must have.
         tls: how the certificate is checked; None: plain HTTP.
+        connected: a socket that leads to the server already, for one request; None: connect to the host.
     """
 
     host: str
     port: int
     name: str
     tls: ssl.SSLContext | None
+    connected: socket.socket | None = None
 
 
 @dataclass(frozen=True)
@@ -45,6 +49,24 @@ class Response:
     status: int
     headers: Mapping[str, str]
     body: bytes
+
+
+@dataclass(frozen=True)
+class ResponseStream:
+    """A response whose body is still arriving. Header names are in lower case."""
+
+    status: int
+    headers: Sequence[tuple[str, str]]
+    body: AsyncIterator[bytes]
+
+    async def read(self, bytes_max: int) -> bytes:
+        """Return the whole body. Raises ResponseTooLarge."""
+        body = bytearray()
+        async for data in self.body:
+            body += data
+            if len(body) > bytes_max:
+                raise ResponseTooLarge(f"its response has more than {bytes_max} bytes")
+        return bytes(body)
 
 
 class RequestFailed(Exception):
@@ -98,12 +120,23 @@ async def request(
         OSError: the server cannot be reached, or its certificate is rejected.
         RequestFailed: the request is invalid, or the response is malformed or too large.
     """
+    async with exchange(server, method, path, headers, body) as response:
+        content = b"" if bytes_max is None else await response.read(bytes_max)
+        return Response(response.status, dict(reversed(response.headers)), content)
+
+
+@asynccontextmanager
+async def exchange(
+    server: Server, method: str, path: str, headers: Sequence[tuple[str, str]], body: bytes = b""
+) -> AsyncIterator[ResponseStream]:
+    """Send a request as `request` does, and yield the response as it arrives. Raises as `request`."""
     # Slow to import, and many processes never send a request.
     import h11
 
     name = server.name if server.tls is not None else None
+    address = (server.host, server.port) if server.connected is None else (None, None)
     reader, writer = await asyncio.open_connection(
-        server.host, server.port, ssl=server.tls, server_hostname=name, limit=HEAD_BYTES_MAX
+        *address, sock=server.connected, ssl=server.tls, server_hostname=name, limit=HEAD_BYTES_MAX
     )
     try:
         connection = h11.Connection(h11.CLIENT)
@@ -113,10 +146,8 @@ async def request(
             writer.write(connection.send(event) or b"")
         await writer.drain()
         head = await _read_head(connection, reader)
-        received = {key.decode(): value.decode(errors="replace") for key, value in reversed(head.headers)}
-        if bytes_max is None or isinstance(head, h11.InformationalResponse):
-            return Response(head.status_code, received, b"")
-        return Response(head.status_code, received, await _read_body(connection, reader, bytes_max))
+        received = [(key.decode(), value.decode(errors="replace")) for key, value in head.headers]
+        yield ResponseStream(head.status_code, received, _read_body(connection, reader))
     except h11.LocalProtocolError as error:
         raise RequestFailed(f"invalid request: {error}") from error
     except h11.RemoteProtocolError as error:
@@ -157,15 +188,12 @@ async def _read_head(
                 return head
 
 
-async def _read_body(connection: h11.Connection, reader: asyncio.StreamReader, bytes_max: int) -> bytes:
+async def _read_body(connection: h11.Connection, reader: asyncio.StreamReader) -> AsyncIterator[bytes]:
     import h11
 
-    body = bytearray()
-    while not isinstance(event := connection.next_event(), h11.EndOfMessage):
+    while connection.their_state is h11.SEND_BODY:
+        event = connection.next_event()
         if isinstance(event, h11.Data):
-            body += event.data
-        else:
+            yield bytes(event.data)
+        elif event is h11.NEED_DATA:
             connection.receive_data(await reader.read(_PIECE))
-        if len(body) > bytes_max:
-            raise ResponseTooLarge(f"its response has more than {bytes_max} bytes")
-    return bytes(body)

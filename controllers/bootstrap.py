@@ -16,6 +16,7 @@ from steersman.rules.volumes.nfs_volumes import Export
 
 from component_base.node_channels import NodeChannel
 from controllers import event_ttl
+from controllers.aggregation.controller import APIServiceController
 from controllers.certificates.controller import CertificateController, CertificateSigner
 from controllers.certificates.renewer import CertificateRenewer
 from controllers.cluster_role_aggregation import ClusterRoleController
@@ -31,6 +32,7 @@ from controllers.endpoint_slice_mirroring.controller import EndpointSliceMirrori
 from controllers.endpoints.controller import EndpointsController
 from controllers.ephemeral_volume import EphemeralVolumeController
 from controllers.garbage_collector.controller import GarbageCollector
+from controllers.horizontal_pod_autoscaler.aggregated_metrics import AggregatedMetrics
 from controllers.horizontal_pod_autoscaler.controller import HorizontalPodAutoscalerController
 from controllers.horizontal_pod_autoscaler.plan import AutoscalerSettings
 from controllers.horizontal_pod_autoscaler.provider_client import TYPES as PROVIDED
@@ -118,7 +120,10 @@ CONTROLLERS: dict[str, Setup] = {
     "horizontal-pod-autoscaler": lambda manager, settings: HorizontalPodAutoscalerController(
         manager,
         settings.autoscaler,
-        dict.fromkeys(PROVIDED, settings.metrics_provider or QueriedMetrics(manager.api, manager.clock)),
+        dict.fromkeys(
+            PROVIDED,
+            settings.metrics_provider or AggregatedMetrics(manager, QueriedMetrics(manager.api, manager.clock)),
+        ),
     ),
     "job": lambda manager, _: (JobController(manager), JobOrphans(manager)),
     "cronjob": lambda manager, _: CronJobController(manager),
@@ -139,6 +144,7 @@ CONTROLLERS: dict[str, Setup] = {
         manager, [kind for kind in kinds.built_in() if kind.kind != "Event"]
     ),
     "customresourcedefinition": lambda manager, _: CustomResourceCleanup(manager),
+    "apiservice": lambda manager, _: APIServiceController(manager),
     "clusterrole-aggregation": lambda manager, _: ClusterRoleController(manager),
     "token-cleaner": lambda manager, _: TokenCleaner(manager),
     "persistentvolume-binder": lambda manager, _: PersistentVolumeController(manager),

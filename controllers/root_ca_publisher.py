@@ -1,4 +1,4 @@
-"""Controller for the ConfigMap kube-root-ca.crt in each namespace."""
+"""Controller for the ConfigMap kube-root-ca.crt in each namespace, and for the one that aggregated APIs read."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from steersman.controller.manager import Manager
 from steersman.core.v1.config_map_pb2 import ConfigMap
 from steersman.core.v1.namespace_pb2 import Namespace
 
+from component_base import aggregation
 from controllers.objects import last_known
 
 MANAGER = "root-ca-cert-publisher"
@@ -32,9 +33,17 @@ class RootCAPublisher:
         self._authority = authority.read_text()
         manager.reconciler(Namespace, watches={ConfigMap: self._altered}, name="rootca", workers=2)(self.reconcile)
 
+    def _desired(self, namespace: str) -> dict[str, dict[str, str]]:
+        """Return the data of a namespace's ConfigMaps by their names."""
+        desired = {NAME: {FILE: self._authority}}
+        if namespace == "kube-system":
+            desired[aggregation.AUTHENTICATION_CONFIG_MAP] = aggregation.authentication(self._authority)
+        return desired
+
     def _altered(self, old: ConfigMap | None, new: ConfigMap | None) -> list[Key]:
         changed = last_known(old, new)
-        is_wrong = changed.metadata.name == NAME and (new is None or new.data.get(FILE) != self._authority)
+        data = self._desired(changed.metadata.namespace).get(changed.metadata.name)
+        is_wrong = data is not None and not _has(new, data)
         return [Key("", changed.metadata.namespace)] if is_wrong else []
 
     async def reconcile(self, key: Key) -> Result | None:
@@ -43,12 +52,15 @@ class RootCAPublisher:
         if namespace is None or namespace.metadata.HasField("deletion_timestamp"):
             return None
         self._authority = self._path.read_text()
-        again = Result(requeue_after_s=READ_AGAIN_S)
-        known = self._config_maps.get(Key(key.name, NAME))
-        if known is not None and known.data.get(FILE) == self._authority:
-            return again
-        wanted = ConfigMap(data={FILE: self._authority})
-        wanted.metadata.name, wanted.metadata.namespace = NAME, key.name
+        for name, data in self._desired(key.name).items():
+            await self._publish(Key(key.name, name), data)
+        return Result(requeue_after_s=READ_AGAIN_S)
+
+    async def _publish(self, key: Key, data: dict[str, str]) -> None:
+        known = self._config_maps.get(key)
+        if _has(known, data):
+            return
+        wanted = ConfigMap(metadata={"namespace": key.namespace, "name": key.name}, data=data)
         wanted.metadata.annotations["kubernetes.io/description"] = DESCRIPTION
         try:
             if known is None:
@@ -58,4 +70,7 @@ class RootCAPublisher:
         except (errors.AlreadyExists, errors.NotFound):
             # A concurrent change enqueues the key again; or the namespace is gone.
             pass
-        return again
+
+
+def _has(config_map: ConfigMap | None, data: dict[str, str]) -> bool:
+    return config_map is not None and all(config_map.data.get(name) == text for name, text in data.items())

@@ -177,6 +177,7 @@ STATUSES: dict[type[Exception], tuple[grpc.StatusCode, Callable[[Any], list[Mess
     errors.StorageUnavailable: (Code.UNAVAILABLE, lambda e: [_info("STORAGE_UNAVAILABLE"), _retry(0.5)]),
     errors.DecryptionFailed: (Code.DATA_LOSS, lambda e: [_info("UNDECIPHERABLE", key=e.key)]),
     errors.StorageFull: (Code.RESOURCE_EXHAUSTED, lambda e: [_info("STORAGE_FULL"), _retry(10)]),
+    errors.ProxyFailed: (Code.UNAVAILABLE, lambda e: [_info("PROXY_FAILED")]),
     errors.MetricsUnavailable: (Code.UNAVAILABLE, lambda e: [_info("METRICS_UNAVAILABLE")]),
     errors.NodeUnreachable: (Code.UNAVAILABLE, lambda e: [_info("NODE_UNREACHABLE", node=e.node)]),
 }

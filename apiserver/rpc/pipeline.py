@@ -228,7 +228,12 @@ class RequestPipeline:
         Only a watch takes a seat, and only until it has sent its first responses. A stream that stays open must not
         block other requests.
         """
-        method = ApiMethod(resource, verb, kind)
+        return self.stream_of(ApiMethod(resource, verb, kind), call)
+
+    def stream_of(self, method: ApiMethod, call: StreamCall) -> Callable[[Any, HandlerContext], Responses]:
+        """Wrap a streaming handler as `stream` does, for a method that may find its attributes in another way."""
+        resource = method.resource
+        verb = method.verb
 
         async def guarded(request: Any, context: HandlerContext) -> Responses:
             code, message = "CANCELLED", ""

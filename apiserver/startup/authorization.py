@@ -15,7 +15,8 @@ from apiserver.watchcache.watcher import CacheEntry
 
 CLUSTER_ROLES = "steersman.rbac.v1.ClusterRoles"
 CLUSTER_ROLE_BINDINGS = "steersman.rbac.v1.ClusterRoleBindings"
-_ROLES = ("steersman.rbac.v1.Roles", CLUSTER_ROLES)
+ROLES = "steersman.rbac.v1.Roles"
+_ROLES = (ROLES, CLUSTER_ROLES)
 _BINDINGS = ("steersman.rbac.v1.RoleBindings", CLUSTER_ROLE_BINDINGS)
 
 

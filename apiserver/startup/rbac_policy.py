@@ -10,8 +10,10 @@ from collections.abc import Iterator
 
 from steersman.rbac.v1.cluster_role_binding_pb2 import ClusterRoleBinding
 from steersman.rbac.v1.cluster_role_pb2 import ClusterRole
+from steersman.rbac.v1.role_pb2 import Role
 from steersman.rbac.v1.rule_pb2 import PolicyRule
 
+from component_base.aggregation import AUTHENTICATION_CONFIG_MAP
 from component_base.certificates.pod_identity import SIGNER, TRUST_BUNDLE
 
 LABEL = ("kubernetes.io/bootstrapping", "rbac-defaults")
@@ -268,6 +270,10 @@ _SIGNERS = (
 # Permissions of each controller, bound to the service account of the same name. The controllers of this project run as
 # one user, which is bound to all of them.
 _CONTROLLERS: dict[str, list[Row]] = {
+    "apiservice-controller": [
+        (READ, "apiregistration.k8s.io", "apiservices"),
+        ("update", "apiregistration.k8s.io", "apiservices/status"),
+    ],
     "attachdetach-controller": [
         ("list watch get", _CORE, "persistentvolumes persistentvolumeclaims nodes pods"),
         ("update patch", _CORE, "nodes/status"),
@@ -487,6 +493,15 @@ def cluster_roles() -> list[ClusterRole]:
         each.metadata.labels[LABEL[0]] = LABEL[1]
         each.metadata.annotations[AUTOUPDATE] = "true"
     return found
+
+
+def authentication_reader() -> Role:
+    """Return the Role with which the servers of aggregated APIs read how to recognise the apiserver."""
+    made = Role(rules=[rule(READ, _CORE, "configmaps", AUTHENTICATION_CONFIG_MAP)])
+    made.metadata.namespace = "kube-system"
+    made.metadata.name = f"{AUTHENTICATION_CONFIG_MAP}-reader"
+    made.metadata.labels[LABEL[0]] = LABEL[1]
+    return made
 
 
 # Role, users and groups.

@@ -7,6 +7,7 @@ from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.core.v1.service_pb2 import Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
 from steersman.meta.v1.requests_pb2 import WriteOptions
+from steersman.rbac.v1.role_pb2 import Role
 from steersman.rules.services.ip_families import family_of
 from steersman.rules.validation.limits import SYSTEM_PRIORITIES
 from steersman.rules.volumes.nfs_volumes import DRIVER as NFS_DRIVER
@@ -52,13 +53,13 @@ async def ensure(
     for name in NAMESPACES:
         namespace = Namespace()
         namespace.metadata.name = name
-        await _create(namespaces, namespace)
+        await create(namespaces, namespace)
     for name, value in SYSTEM_PRIORITIES.items():
         priority = PriorityClass(value=value, description="For pods without which the cluster does not work.")
         priority.metadata.name = name
-        await _create(classes, priority)
-    await _create(drivers, local_volumes())
-    await _create(drivers, nfs_volumes())
+        await create(classes, priority)
+    await create(drivers, local_volumes())
+    await create(drivers, nfs_volumes())
     if not address:
         return
     service = Service()
@@ -66,7 +67,7 @@ async def ensure(
     service.metadata.labels.update({"component": "apiserver", "provider": "kubernetes"})
     service.spec.cluster_ip = cluster_ip
     service.spec.ports.add(name="grpc", port=port)
-    await _create(services, service)
+    await create(services, service)
     endpoints = EndpointSlice(address_type=family_of(address))
     endpoints.metadata.name, endpoints.metadata.namespace = "kubernetes", "default"
     endpoints.metadata.labels["kubernetes.io/service-name"] = "kubernetes"
@@ -114,7 +115,8 @@ def add_endpoint(endpoints: EndpointSlice, address: str) -> None:
         endpoint.conditions.ready = True
 
 
-async def _create(registry: Registry, obj: CSIDriver | Namespace | PriorityClass | Service) -> None:
+async def create(registry: Registry, obj: CSIDriver | Namespace | PriorityClass | Role | Service) -> None:
+    """Create an object, unless it exists."""
     try:
         await registry.create(_USER, obj, _OPTIONS)
     except errors.ObjectExists:

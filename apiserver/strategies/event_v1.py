@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from google.protobuf.message import Message
 from steersman.core.v1.event_pb2 import Event as CoreEvent
 from steersman.errors import FieldViolation
 from steersman.events.v1.event_pb2 import Event
@@ -12,49 +11,7 @@ from steersman.rules.validation import event as validation
 from typing_extensions import override
 
 from apiserver.registry.strategy import StorageConversion, Strategy
-
-# Field names in the core group, and in this one.
-_NAMES = (
-    ("metadata", "metadata"),
-    ("event_time", "event_time"),
-    ("series", "series"),
-    ("reporting_component", "reporting_controller"),
-    ("reporting_instance", "reporting_instance"),
-    ("action", "action"),
-    ("reason", "reason"),
-    ("involved_object", "regarding"),
-    ("related", "related"),
-    ("message", "note"),
-    ("type", "type"),
-    ("source", "deprecated_source"),
-    ("first_timestamp", "deprecated_first_timestamp"),
-    ("last_timestamp", "deprecated_last_timestamp"),
-    ("count", "deprecated_count"),
-)
-
-
-def _renamed(source: Message, target: Message, names: dict[str, str]) -> bytes:
-    for field, value in source.ListFields():
-        name = names[field.name]
-        if field.message_type is None:
-            setattr(target, name, value)
-        else:
-            # Through bytes, because the message types can differ, with the same fields.
-            part = getattr(target, name)
-            part.SetInParent()
-            part.MergeFromString(value.SerializeToString())
-    data: bytes = target.SerializeToString()
-    return data
-
-
-def from_stored(data: bytes) -> bytes:
-    """Convert an Event of the core group to this group."""
-    return _renamed(CoreEvent.FromString(data), Event(), dict(_NAMES))
-
-
-def to_stored(data: bytes) -> bytes:
-    """Convert an Event of this group to the core group."""
-    return _renamed(Event.FromString(data), CoreEvent(), {here: core for core, here in _NAMES})
+from component_base.event_conversion import from_stored, to_stored
 
 
 class EventV1Strategy(Strategy[Event]):

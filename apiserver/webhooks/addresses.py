@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     ClientConfig = admission.WebhookClientConfig | apiextensions.WebhookClientConfig
 
-_PORT_FORWARD = "/steersman.nodeagent.v1.Streams/PortForward"
+_STREAMS = "/steersman.nodeagent.v1.Streams/"
 SERVICE_LABEL = "kubernetes.io/service-name"
 HTTPS_PORT = 443
 
@@ -80,15 +80,15 @@ class ServerFinder:
             return
         service = config.service
         name, path = f"{service.name}.{service.namespace}.svc", service.path or "/"
-        endpoint, port = self._endpoint(service.namespace, service.name, service.port)
+        endpoint, port = self.endpoint(service.namespace, service.name, service.port)
         if endpoint.target_ref.kind != "Pod" or not endpoint.node_name:
             yield Server(endpoint.addresses[0], port, name, path)
             return
-        async with Forward(lambda: self._dial(endpoint, port), address="127.0.0.1", port=0) as local:
+        async with Forward(lambda: self.dial(endpoint, port, "PortForward"), address="127.0.0.1", port=0) as local:
             yield Server("127.0.0.1", local, name, path)
 
-    def _endpoint(self, namespace: str, name: str, port: int) -> tuple[Endpoint, int]:
-        """Return a ready endpoint of a Service, and its port."""
+    def endpoint(self, namespace: str, name: str, port: int) -> tuple[Endpoint, int]:
+        """Return a ready endpoint of a Service, and its port. Raises NoServer."""
         shown = f"Service {namespace}/{name}"
         entry = self._services.cache.get(self._services.key(namespace, name))
         if entry is None:
@@ -107,14 +107,15 @@ class ServerFinder:
             raise NoServer(f"{shown} has no pod that is ready")
         return self._source.choice(found)
 
-    def _dial(self, endpoint: Endpoint, port: int) -> Connection:
+    def dial(self, endpoint: Endpoint, port: int, rpc: str) -> Connection:
+        """Return a connection to the pod of an endpoint, which is not open yet, by an rpc of its node."""
         pod = endpoint.target_ref
         entry = self._nodes.cache.get(self._nodes.key("", endpoint.node_name))
         address = address_of(Node.FromString(entry.data)) if entry is not None else ""
         start = PodPortForwardRequest(start=PodPortForwardStart(namespace=pod.namespace, name=pod.name, port=port))
         channel: Any = self._node_channel(endpoint.node_name, address)
         method = channel.stream_stream(
-            _PORT_FORWARD,
+            _STREAMS + rpc,
             request_serializer=PodPortForwardRequest.SerializeToString,
             response_deserializer=PodPortForwardResponse.FromString,
         )

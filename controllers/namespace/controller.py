@@ -10,6 +10,7 @@ from typing import Any
 import structlog
 from google.protobuf.message import Message
 from steersman import errors, kinds
+from steersman.apiregistration.v1.api_service_pb2 import APIService
 from steersman.client import ResourceClient
 from steersman.controller.controller import Result
 from steersman.controller.indexes import BY_NAMESPACE, namespace_of
@@ -20,6 +21,7 @@ from steersman.core.v1.namespace_pb2 import Namespace
 from steersman.kinds import Kind
 
 from component_base.api_object import ApiObject
+from controllers.aggregation.namespace_content import empty_namespace
 from controllers.namespace import plan as planning
 from controllers.objects import last_known
 
@@ -32,6 +34,8 @@ POD = kinds.by_api("v1", "Pod")
 UNCACHED = frozenset({"Event"})
 # Retry interval for objects that the caches do not show yet, whose deletion they might miss.
 UNSEEN_RETRY_S = 1.0
+# The objects of aggregated APIs are not watched.
+AGGREGATED_RETRY_S = 5.0
 
 
 @dataclass
@@ -49,6 +53,7 @@ class NamespaceController:
         self._api = manager.api
         self._clock = manager.clock
         self._namespaces = manager.informer(Namespace)
+        self._api_services = manager.informer(APIService)
         self._informers: dict[Kind, Informer[Any]] = {
             kind: manager.informer(kind) for kind in kinds.built_in() if kind.namespaced and kind.kind not in UNCACHED
         }
@@ -81,6 +86,10 @@ class NamespaceController:
             for error in content.failures.values():
                 raise error
             return Result(requeue_after_s=UNSEEN_RETRY_S) if self._is_unseen(content) else None
+        if len(self._api_services) and (obstacles := await empty_namespace(self._api, key.name)):
+            status = planning.aggregated_status(namespace, obstacles, self._clock.now())
+            await write_status(self._api.namespaces, namespace, status, field_manager=MANAGER, any_version=True)
+            return Result(requeue_after_s=AGGREGATED_RETRY_S)
         await self._finalize(key.name)
         return None
 

@@ -53,5 +53,13 @@ def status(
     return result
 
 
+def aggregated_status(namespace: Namespace, obstacles: Sequence[str], now: datetime) -> NamespaceStatus:
+    """Return the status of a terminating namespace that waits only for aggregated APIs."""
+    result = NamespaceStatus()
+    result.CopyFrom(namespace.status)
+    set_condition(result, CONTENT_REMAINING, "True", "SomeResourcesRemain", "; ".join(obstacles), now)
+    return result
+
+
 def _sorted(by_kind: Mapping[Kind, T]) -> list[tuple[Kind, T]]:
     return sorted(by_kind.items(), key=lambda each: each[0].qualified_plural)

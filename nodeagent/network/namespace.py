@@ -12,7 +12,7 @@ CLONE_NEWNET = 0x40000000
 CONNECT_TIMEOUT_S = 10.0
 
 
-def _connect_inside(namespace: str, port: int) -> socket.socket:
+def _connect_inside(namespace: str, port: int, address: str) -> socket.socket:
     """Connect from another network namespace. Run it in a separate thread, whose namespace it changes."""
     libc = ctypes.CDLL(None, use_errno=True)
     descriptor = os.open(namespace, os.O_RDONLY | os.O_CLOEXEC)
@@ -22,21 +22,23 @@ def _connect_inside(namespace: str, port: int) -> socket.socket:
             raise OSError(code, os.strerror(code), namespace)
     finally:
         os.close(descriptor)
-    return _connect_here(port)
+    return _connect_here(port, address)
 
 
-def _connect_here(port: int) -> socket.socket:
+def _connect_here(port: int, address: str) -> socket.socket:
     try:
-        connection = socket.create_connection(("127.0.0.1", port), timeout=CONNECT_TIMEOUT_S)
+        connection = socket.create_connection((address or "127.0.0.1", port), timeout=CONNECT_TIMEOUT_S)
     except OSError:
+        if address:
+            raise
         # The program may listen on IPv6 only.
         connection = socket.create_connection(("::1", port), timeout=CONNECT_TIMEOUT_S)
     connection.setblocking(False)
     return connection
 
 
-async def connect(namespace: str | None, port: int) -> socket.socket:
-    """Connect to a port of the pod's loopback address; None: the node's namespace.
+async def connect(namespace: str | None, port: int, address: str = "") -> socket.socket:
+    """Connect to a port in a pod's namespace (None: the node's), by default at its loopback address.
 
     A socket stays in the namespace in which it was created, so any thread can use it afterwards.
 
@@ -44,7 +46,7 @@ async def connect(namespace: str | None, port: int) -> socket.socket:
         OSError: the namespace does not exist, or no process listens on the port.
     """
     if namespace is None:
-        return await asyncio.to_thread(_connect_here, port)
+        return await asyncio.to_thread(_connect_here, port, address)
     loop = asyncio.get_running_loop()
     done: asyncio.Future[socket.socket] = loop.create_future()
 
@@ -59,7 +61,7 @@ async def connect(namespace: str | None, port: int) -> socket.socket:
 
     def work() -> None:
         try:
-            connection = _connect_inside(namespace, port)
+            connection = _connect_inside(namespace, port, address)
         except OSError as error:
             loop.call_soon_threadsafe(settle, None, error)
         else:

@@ -111,6 +111,11 @@ class Streams:
                     request_deserializer=PodPortForwardRequest.FromString,
                     response_serializer=PodPortForwardResponse.SerializeToString,
                 ),
+                "Connect": grpc.stream_stream_rpc_method_handler(
+                    self._guarded(partial(self._port_forward, to_loopback=False)),
+                    request_deserializer=PodPortForwardRequest.FromString,
+                    response_serializer=PodPortForwardResponse.SerializeToString,
+                ),
             },
         )
 
@@ -310,7 +315,7 @@ class Streams:
             yield piece
 
     async def _port_forward(
-        self, requests: AsyncIterator[PodPortForwardRequest], uid: str
+        self, requests: AsyncIterator[PodPortForwardRequest], uid: str, *, to_loopback: bool = True
     ) -> AsyncIterator[PodPortForwardResponse]:
         first = await anext(aiter(requests), None)
         if first is None or not first.HasField("start"):
@@ -323,7 +328,10 @@ class Streams:
         if sandbox is None:
             raise NotRunningError(f"pod {start.name} is not running")
         inside = None if pod.spec.host_network else await self._runtime.network_namespace(sandbox.id)
-        connection = await namespace.connect(inside, start.port)
+        address = next(iter(sandbox.ips), pod.status.host_ip if pod.spec.host_network else "")
+        if not to_loopback and not address:
+            raise NotRunningError(f"pod {start.name} has no address yet")
+        connection = await namespace.connect(inside, start.port, "" if to_loopback else address)
         with connection:
             # The caller may wait for it before it sends anything.
             yield PodPortForwardResponse()

@@ -49,7 +49,7 @@ def encode(request: ReviewedRequest, uid: str) -> bytes:
     kind = request.kind
     of_kind = {"group": kind.group, "version": kind.version, "kind": kind.kind}
     if request.operation == CONNECT:
-        of_kind = {"group": "", "version": "v1", "kind": _STREAMS[request.subresource]}
+        of_kind = {"group": "", "version": "v1", "kind": _options_kind(request)}
     of_resource = {"group": kind.group, "version": kind.version, "resource": kind.plural}
     user: dict[str, Any] = {"username": request.user, "uid": request.user_uid, "groups": list(request.groups)}
     if request.user_extra:
@@ -64,8 +64,8 @@ def encode(request: ReviewedRequest, uid: str) -> bytes:
         "namespace": request.namespace,
         "operation": request.operation,
         "userInfo": user,
-        "object": _object(request.obj, request.subresource),
-        "oldObject": _object(request.old, request.subresource),
+        "object": _object(request.obj, request),
+        "oldObject": _object(request.old, request),
         "dryRun": request.dry_run,
         "options": None,
     }
@@ -76,7 +76,11 @@ def encode(request: ReviewedRequest, uid: str) -> bytes:
     return json.dumps({"apiVersion": API_VERSION, "kind": "AdmissionReview", "request": body}).encode()
 
 
-def _object(obj: Message | None, subresource: str) -> Any:
+def _options_kind(request: ReviewedRequest) -> str:
+    return f"{request.kind.kind}ProxyOptions" if request.subresource == "proxy" else _STREAMS[request.subresource]
+
+
+def _object(obj: Message | None, request: ReviewedRequest) -> Any:
     if obj is None:
         return None
     if hasattr(obj, "metadata"):
@@ -84,9 +88,9 @@ def _object(obj: Message | None, subresource: str) -> Any:
     data = {name: value for name, value in codec.encode(obj).items() if name not in ("namespace", "name")}
     if "port" in data:
         data = {"ports": [data["port"]]}
-    else:
+    elif request.subresource != "proxy":
         data |= {"stdout": True, "stderr": not data.get("tty", False)}
-    return {"apiVersion": "v1", "kind": _STREAMS[subresource], **data}
+    return {"apiVersion": "v1", "kind": _options_kind(request), **data}
 
 
 def decode(body: bytes, uid: str) -> Answer:

@@ -28,8 +28,6 @@ from steer.selection.resources import Target
 from steer.why.kube_api_state import is_kube_api_enabled
 
 UNCHANGED = "nothing was changed"
-# The API group of APIServices, which add APIs in Kubernetes' REST form.
-AGGREGATION = "apiregistration.k8s.io"
 
 
 @dataclass(frozen=True)
@@ -121,12 +119,6 @@ class Installer:
             print_note(
                 f"warning: {release.chart} lets serviceaccount/{account} call the API, which is gRPC here; a program "
                 f"that needs Kubernetes' REST API works only after: {kube_api.REMEDY}"
-            )
-        for data in found.left_out:
-            metadata = data.get("metadata")
-            name = str(metadata.get("name") if isinstance(metadata, dict) else "")
-            print_note(
-                f"warning: {release.chart} has the APIService {name!r}, which is left out: no REST API can be added"
             )
         if self._options.dry_run:
             for target in objects.targets:
@@ -289,9 +281,7 @@ def manager_of(release: Release) -> str:
 
 def read(release: Release) -> ManifestReading:
     """Return the objects in the manifest of a revision."""
-    found = files.parse_all(release.manifest, f"chart {release.chart}")
-    found.leave_out(AGGREGATION)
-    return found
+    return files.parse_all(release.manifest, f"chart {release.chart}")
 
 
 def collect_known(release: Release) -> ReleaseObjects:

@@ -51,6 +51,7 @@ _DEFAULTS: dict[str, tuple[str, str]] = {
     "validatingwebhookconfigurations.admissionregistration.k8s.io": ("admission", "webhooks"),
 }
 _RULES: dict[str, list[tuple[str, str]]] = {
+    "apiservices.apiregistration.k8s.io": [("api_service", "api_service")],
     "certificatesigningrequests.certificates.k8s.io": [("certificates", "request")],
     "clustertrustbundles.certificates.k8s.io": [("pod_certificates", "bundle")],
     "configmaps": [("configuration", "config_map")],

@@ -145,7 +145,7 @@ class Forward:
         try:
             async with self._dial() as connection:
                 try:
-                    await _relay(reader, writer, connection)
+                    await relay(reader, writer, connection)
                 except errors.ApiError:
                     _reset(writer)
                     raise
@@ -163,7 +163,7 @@ def _log_error(error: errors.ApiError) -> None:
     log.warning("forwarded connection failed", error=error.message)
 
 
-async def _relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, connection: Connection) -> None:
+async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, connection: Connection) -> None:
     """Copy data in both directions, until both have ended or one side has failed."""
     sending = asyncio.create_task(_send_all(reader, connection))
     receiving = asyncio.create_task(_receive_all(connection, writer))

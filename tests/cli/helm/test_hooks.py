@@ -136,7 +136,7 @@ subjects: [{kind: ServiceAccount, name: operator, namespace: default}]
     assert "warning" not in (await steer("upgrade", "operator", chart(templates))).err
 
 
-async def test_an_aggregated_api_is_left_out(api: Api, steer: Steer, chart: Chart) -> None:
+async def test_an_aggregated_api_is_installed(api: Api, steer: Steer, chart: Chart) -> None:
     service = """
 apiVersion: apiregistration.k8s.io/v1
 kind: APIService
@@ -146,6 +146,6 @@ spec: {group: external.metrics.k8s.io, version: v1beta1, groupPriorityMinimum: 1
 """
     done = await steer("install", "metrics", chart(service + config_map("a")))
     assert done.code == 0, done
-    assert "has the APIService 'v1beta1.external.metrics.k8s.io', which is left out" in done.err
+    assert len(await api.apiservices.list()) == 1
     assert (await steer("diff", "metrics", chart(service + config_map("a")))).code == 0
     await steer.ok("uninstall", "metrics")

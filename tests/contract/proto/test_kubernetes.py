@@ -1,7 +1,7 @@
 """Bytes encoded here decode with Kubernetes' own schema, and back.
 
 `kubernetes.txt` lists the messages that Kubernetes publishes (tools/kubernetes_schema.py), and
-`external_snapshotter.txt` and `apiextensions.txt` those that are published apart. These tests build a schema
+the other listings have the messages that are published apart. These tests build a schema
 from it, and decode the bytes of every message of Steersman with it.
 """
 
@@ -23,7 +23,8 @@ from steersman.messages import codec
 from tests.sdk import manifests
 
 LISTINGS = [
-    Path(__file__).parent / name for name in ("kubernetes.txt", "external_snapshotter.txt", "apiextensions.txt")
+    Path(__file__).parent / name
+    for name in ("kubernetes.txt", "external_snapshotter.txt", "apiextensions.txt", "apiregistration.txt")
 ]
 
 Fields = dict[int, tuple[str, str]]

@@ -505,3 +505,15 @@ spec:
   conversion:
     strategy: None
   preserveUnknownFields: false
+---
+apiVersion: apiregistration.k8s.io/v1
+kind: APIService
+metadata:
+  name: v1beta1.external.metrics.k8s.io
+spec:
+  group: external.metrics.k8s.io
+  version: v1beta1
+  service: {namespace: monitoring, name: adapter, port: 443}
+  insecureSkipTLSVerify: true
+  groupPriorityMinimum: 100
+  versionPriority: 10

@@ -25,6 +25,7 @@ from steersman.core.v1.pod_pb2 import PodAttachStart, PodExecStart, PodPortForwa
 from steersman.expression.v1.values_pb2 import Authorizer, ResourceCheck
 from steersman.kinds import Kind
 from steersman.messages import codec
+from steersman.proxy.v1.proxy_pb2 import ProxyOptions
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.cel.environment import DYNAMIC, Environment, Values
 from steersman.rules.cel.field_names import FieldNames
@@ -42,6 +43,8 @@ _KINDS_MAX = 256
 
 def object_type(kind: Kind, subresource: str) -> Any:
     """Return the descriptor of the objects of a resource."""
+    if subresource == "proxy" and kind.qualified_plural in ("pods", "services"):
+        return ProxyOptions.DESCRIPTOR
     message: Any = _STREAMS.get(subresource) if kind.plural == "pods" and not kind.group else None
     return message.DESCRIPTOR if message is not None else kind.message.DESCRIPTOR
 

@@ -1,0 +1,1 @@
+"""Forwards HTTP requests to pods, Services and the servers of aggregated APIs."""

@@ -1,0 +1,1 @@
+"""Aggregated APIs: their availability, and their objects in namespaces that are deleted."""
