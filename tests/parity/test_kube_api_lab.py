@@ -10,6 +10,7 @@ import sys
 import termios
 from contextlib import closing
 
+import aiohttp
 import pytest
 
 from tests.e2e.cluster import EXAMPLE, world
@@ -115,6 +116,30 @@ def test_requests_are_proxied_to_pods_and_services(kubectl):
     assert pod.encode() in kubectl("get", f"--raw=/api/v1/namespaces/default/pods/{pod}/proxy/")
     assert b"Hello from web-" in kubectl("get", "--raw=/api/v1/namespaces/default/services/web:80/proxy/?a=b")
     assert b"has no port" in kubectl("get", "--raw=/api/v1/namespaces/default/services/web:81/proxy/", code=1)
+
+
+def test_the_permission_for_proxy_does_not_reach_the_loopback_of_a_pod(kubectl):
+    kubectl("create", "role", "proxy", "--verb=get", "--resource=pods/proxy")
+    kubectl("create", "rolebinding", "proxy", "--role=proxy", "--user=ada")
+    kubectl("exec", "echo", "--", "sh", "-c", "httpd -h /etc -p 127.0.0.1:7001 && httpd -h /etc -p $(hostname -i):7002")
+    inside, outside = (f"--raw=/api/v1/namespaces/default/pods/echo:{port}/proxy/hosts" for port in (7001, 7002))
+    assert kubectl("get", outside, "--as=ada") == kubectl("get", outside) == kubectl("get", inside)
+    assert b"refused" in kubectl("get", inside, "--as=ada", code=1)
+
+
+async def test_logs_and_exec_over_the_first_protocols_of_websockets(kubectl):
+    async def read(path, protocol):
+        async with session.ws_connect(
+            f"http://{address}/api/v1/namespaces/default/pods/echo/{path}", protocols=[protocol]
+        ) as opened:
+            return [message.data async for message in opened]
+
+    with kubectl.running("proxy", "--port=0", "--reject-paths=^$") as proxy:
+        address = proxy.stdout.readline().split()[-1].decode()
+        async with aiohttp.ClientSession() as session:
+            assert b"".join(await read("log", "binary.k8s.io")).startswith(b"hello\n")
+            assert await read("exec?command=echo&stdout=1", "channel.k8s.io") == [b"\1", b"\1\n"]
+            assert (await read("exec?command=false&stdout=1", "channel.k8s.io"))[-1].startswith(b"\3command terminated")
 
 
 def test_usage_is_shown(kubectl):

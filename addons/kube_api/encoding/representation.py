@@ -8,7 +8,6 @@ from datetime import UTC, datetime
 
 import orjson
 from google.protobuf.message import Message
-from steer.columns import registry as columns
 from steersman._yaml import text
 from steersman.apps.v1.controller_revision_pb2 import ControllerRevision
 from steersman.kinds import Kind
@@ -16,7 +15,7 @@ from steersman.messages import codec
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.object_meta_pb2 import ObjectMeta
 
-from addons.kube_api.encoding import json_form, revisions, wire
+from addons.kube_api.encoding import json_form, revisions, tables, wire
 from addons.kube_api.encoding.bodies import JSON, PROTOBUF, YAML
 from addons.kube_api.encoding.json_form import Document
 from addons.kube_api.encoding.status import Failure, Status
@@ -155,21 +154,14 @@ class Representation:
 
     def _table(self, items: Sequence[bytes], metadata: Document) -> Document:
         assert self.objects.columns is not None
-        chosen, now = columns.columns(self.objects.columns, wide=True, with_namespace=False), datetime.now(UTC)
+        columns = tables.columns(self.objects.columns)
+        now = datetime.now(UTC)
         in_row = {"Metadata": _partial, "Object": self._whole}.get(self.in_rows, lambda _: None)
-        definitions = [
-            {
-                "name": column.heading.title(),
-                "type": "string",
-                "format": "name" if column.heading == "NAME" else "",
-                "description": "",
-                "priority": int(column.wide),
-            }
-            for column in chosen
-        ]
+        definitions = [column.definition for column in columns]
         rows = [
-            {"cells": columns.cells(self.objects.message.FromString(raw), chosen, now), "object": in_row(raw)}
+            {"cells": [column.cell(obj, now) for column in columns], "object": in_row(raw)}
             for raw in items
+            for obj in [self.objects.message.FromString(raw)]
         ]
         return {"kind": TABLE, "apiVersion": META, "metadata": metadata, "columnDefinitions": definitions, "rows": rows}
 

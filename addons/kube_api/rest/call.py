@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any, Generic, TypeVar
 
 import grpc
@@ -18,9 +18,13 @@ from steersman.streams.duplex import Duplex
 from addons.kube_api.callers import Caller
 from addons.kube_api.encoding import bodies
 from addons.kube_api.encoding.representation import ObjectType, Representation
-from addons.kube_api.encoding.status import BadRequest, Status
+from addons.kube_api.encoding.status import BadRequest, Failure, Status
 from addons.kube_api.rest.paths import Target
 
+# As in Kubernetes: twice the largest object.
+BODY_BYTES_MAX = 3 * 1024 * 1024
+# From the first byte of a body to the last byte of the response, for all but streams.
+REQUEST_TIMEOUT_S = 90.0
 CALL_TIMEOUT_S = 60.0
 # The apiserver refuses a stream at once, and says nothing when it accepts one. Later errors are sent in the stream.
 REFUSAL_S = 0.1
@@ -56,12 +60,52 @@ class Responses(Generic[T]):
             self._first.exception()
 
 
+@contextmanager
+def server_stream(caller: Caller, path: str, request: Message) -> Iterator[Responses[bytes]]:
+    """Call an rpc that streams; yield its encoded responses."""
+    method = caller.session.channel.unary_stream(path)
+    call = method(request.SerializeToString(), metadata=caller.metadata)
+
+    async def read() -> bytes | None:
+        try:
+            response = await call.read()
+        except grpc.aio.AioRpcError as error:
+            raise errors.from_rpc(error) from None
+        return response if isinstance(response, bytes) else None
+
+    responses = Responses(read)
+    try:
+        yield responses
+    finally:
+        responses.close()
+        call.cancel()
+
+
+async def read_body(request: web.BaseRequest) -> bytes:
+    """Return the body of a request. Raises Failure if it is too large."""
+    too_large = Failure(413, "RequestEntityTooLarge", f"the body has more than {BODY_BYTES_MAX} bytes")
+    if not request.can_read_body:
+        return b""
+    if (request.content_length or 0) > BODY_BYTES_MAX:
+        raise too_large
+    if request.headers.get("Expect", "").lower() == "100-continue":
+        await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+        request.writer.output_size = 0
+    body = bytearray()
+    async for chunk in request.content.iter_any():
+        body += chunk
+        if len(body) > BODY_BYTES_MAX:
+            raise too_large
+    return bytes(body)
+
+
 class Call:
     """A request for a resource.
 
     Attributes:
         request: the HTTP request.
         target: its subject.
+        caller: its sender.
         kind: the names of the target's resource.
         query: its parameters.
         body: its body, once it is read.
@@ -75,7 +119,7 @@ class Call:
         self.query = request.query
         self.body = b""
         self.trailers: dict[str, str | bytes] = {}
-        self._caller = caller
+        self.caller = caller
         self._warnings: list[str] = []
 
     # --- the request ------------------------------------------------------------------------------------------------
@@ -145,9 +189,9 @@ class Call:
 
     async def rpc(self, name: str, request: Message | bytes, service: str = "") -> bytes:
         """Call an rpc, by default of the resource's service; return the encoded response. Raises ApiError."""
-        method = self._caller.session.channel.unary_unary(f"/{service or self.kind.service}/{name}")
+        method = self.caller.session.channel.unary_unary(f"/{service or self.kind.service}/{name}")
         data = request if isinstance(request, bytes) else request.SerializeToString()
-        call = method(data, metadata=self._caller.metadata, timeout=CALL_TIMEOUT_S)
+        call = method(data, metadata=self.caller.metadata, timeout=CALL_TIMEOUT_S)
         try:
             response: bytes = await call
         except grpc.aio.AioRpcError as error:
@@ -158,32 +202,16 @@ class Call:
                 self._warnings.append(value.decode(errors="replace") if isinstance(value, bytes) else value)
         return response
 
-    @contextmanager
-    def server_stream(self, name: str, request: Message) -> Iterator[Responses[bytes]]:
-        """Call an rpc of the resource's service that streams; yield its encoded responses."""
-        method = self._caller.session.channel.unary_stream(f"/{self.kind.service}/{name}")
-        call = method(request.SerializeToString(), metadata=self._caller.metadata)
-
-        async def read() -> bytes | None:
-            try:
-                response = await call.read()
-            except grpc.aio.AioRpcError as error:
-                raise errors.from_rpc(error) from None
-            return response if isinstance(response, bytes) else None
-
-        responses = Responses(read)
-        try:
-            yield responses
-        finally:
-            responses.close()
-            call.cancel()
+    def server_stream(self, name: str, request: Message) -> AbstractContextManager[Responses[bytes]]:
+        """Call an rpc of the resource's service that streams."""
+        return server_stream(self.caller, f"/{self.kind.service}/{name}", request)
 
     def pod_stream(self, name: str, start: Message, response: type[Message]) -> Duplex:
         """Return a bidirectional call of the pods' service, which has not started."""
-        method = self._caller.session.channel.stream_stream(
+        method = self.caller.session.channel.stream_stream(
             f"/steersman.core.v1.Pods/{name}", type(start).SerializeToString, response.FromString
         )
-        return Duplex(lambda: method(metadata=self._caller.metadata), start)
+        return Duplex(lambda: method(metadata=self.caller.metadata), start)
 
     # --- the response -----------------------------------------------------------------------------------------------
 

@@ -15,7 +15,8 @@ from steersman.authentication.v1 import TokenIssuer
 from addons.kube_api.callers import Caller
 from addons.kube_api.encoding.bodies import JSON
 from addons.kube_api.encoding.json_form import Document
-from addons.kube_api.rest import discovery, monitoring, openapi
+from addons.kube_api.openapi import v2, v3
+from addons.kube_api.rest import aggregated, discovery, monitoring
 from addons.kube_api.rest.call import CALL_TIMEOUT_S
 from addons.kube_api.rest.resources import Groups
 
@@ -29,29 +30,44 @@ VERSION = {
 }
 
 
-async def answer(request: web.BaseRequest, path: Sequence[str], groups: Groups, caller: Caller) -> web.Response | None:
+async def answer(
+    request: web.BaseRequest, path: Sequence[str], groups: Groups, caller: Caller, openapi: v2.DocumentCache
+) -> web.Response | None:
     """Return the response to a GET; None if the path is not one of these."""
     accept = request.headers.get("Accept", "").replace(" ", "")
+    lists_groups = (path[0] == "apis" and len(path) <= 2) or list(path) == ["openapi", "v3"]
+    others = await aggregated.discover(caller) if lists_groups else []
     match path:
         case ["version"]:
             return _json(VERSION)
         case [""]:
-            return _json({"paths": ["/api", "/apis", "/healthz", "/openapi/v3", "/version"]})
+            return _json({"paths": ["/api", "/apis", "/healthz", "/openapi/v2", "/openapi/v3", "/version"]})
         case ["api" | "apis" as root] if discovery.AGGREGATED in accept:
-            return _json(discovery.aggregated(groups, is_core=root == "api"), f"{JSON};{discovery.AGGREGATED}")
-        case ["openapi", "v2"] if "protobuf" in accept:
-            return web.Response(body=openapi.EMPTY_V2, headers={"Content-Type": openapi.V2_PROTOBUF})
+            return _json(discovery.aggregated(groups, others, is_core=root == "api"), f"{JSON};{discovery.AGGREGATED}")
+        case ["openapi", "v2"]:
+            encoded = await openapi.get(groups, is_protobuf="protobuf" in accept)
+            headers = {
+                "Content-Type": v2.PROTOBUF if "protobuf" in accept else JSON,
+                "ETag": encoded.etag,
+                "Vary": "Accept",
+            }
+            is_known = request.headers.get("If-None-Match") == encoded.etag
+            return (
+                web.Response(status=304, headers=headers)
+                if is_known
+                else web.Response(body=encoded.body, headers=headers)
+            )
         case ["openapi", "v3"]:
-            return _json(openapi.index(groups))
+            return _json(v3.index(groups, others))
         case ["openapi", "v3", "api", "v1"]:
-            return _json(openapi.document(groups[""]["v1"].values()))
+            return _json(v3.document(groups[""]["v1"].values()))
         case ["openapi", "v3", "apis", group, version] if group and version in groups.get(group, ()):
-            return _json(openapi.document(groups[group][version].values()))
+            return _json(v3.document(groups[group][version].values()))
         case ["openid", "v1", "jwks"]:
             return _json(orjson.loads((await _issuer(caller)).json_web_key_set), "application/jwk-set+json")
         case [".well-known", "openid-configuration"]:
             return _json(_openid_configuration(await _issuer(caller), request.host))
-    document = discovery.document(groups, path, request.host)
+    document = discovery.document(groups, path, request.host, others)
     return _json(document) if document is not None else await monitoring.answer(path, caller)
 
 

@@ -63,7 +63,6 @@ _ABSENT = (
     ("resource.k8s.io", "ResourceSlice", "resourceslices", False),
     ("networking.k8s.io", "IPAddress", "ipaddresses", False),
     ("networking.k8s.io", "ServiceCIDR", "servicecidrs", False),
-    ("apiregistration.k8s.io", "APIService", "apiservices", False),
     ("flowcontrol.apiserver.k8s.io", "FlowSchema", "flowschemas", False),
     ("flowcontrol.apiserver.k8s.io", "PriorityLevelConfiguration", "prioritylevelconfigurations", False),
 )

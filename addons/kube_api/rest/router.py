@@ -15,8 +15,9 @@ from addons.kube_api.callers import Caller, Callers
 from addons.kube_api.encoding import status
 from addons.kube_api.encoding.bodies import JSON
 from addons.kube_api.encoding.status import Failure, Status
-from addons.kube_api.rest import metadata_paths, paths, reads, writes
-from addons.kube_api.rest.call import Call
+from addons.kube_api.openapi.v2 import DocumentCache
+from addons.kube_api.rest import aggregated, metadata_paths, paths, reads, writes
+from addons.kube_api.rest.call import REQUEST_TIMEOUT_S, Call, read_body
 from addons.kube_api.rest.definitions import Definitions
 from addons.kube_api.rest.paths import Target
 from addons.kube_api.rest.resources import METRICS
@@ -24,11 +25,6 @@ from addons.kube_api.rest.watch import EventCache, watch
 from addons.kube_api.streams import logs, port_forward, proxy, remote_command
 
 log = structlog.get_logger(__name__)
-
-# As in Kubernetes: twice the largest object.
-BODY_BYTES_MAX = 3 * 1024 * 1024
-# From the first byte of a body to the last byte of the response, for all but streams.
-REQUEST_TIMEOUT_S = 90.0
 
 Verb = Callable[[Call], Awaitable[web.StreamResponse]]
 _STREAMS: dict[str, Verb] = {
@@ -65,6 +61,7 @@ class Router:
         self._callers = callers
         self._definitions = definitions
         self._watch = partial(watch, cache=EventCache())
+        self._openapi = DocumentCache()
 
     async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
         """Answer a request."""
@@ -93,13 +90,19 @@ class Router:
         log.debug("request refused", method=request.method, path=request.path, code=failed.code, error=failed.message)
         return _failure(request, failed)
 
-    async def _route(self, request: web.BaseRequest, caller: Caller) -> web.Response | Call:
-        """Return the response for a path that names no resource, or else the call."""
+    async def _route(self, request: web.BaseRequest, caller: Caller) -> web.StreamResponse | Call:
+        """Return the response for a path that names no resource of ours, or else the call."""
         groups = await self._definitions.groups()
         path = list(request.rel_url.parts[1:]) or [""]
         if len(path) > 1 and not path[-1] and "proxy" not in path:
             path.pop()
-        answer = await metadata_paths.answer(request, path, groups, caller) if request.method == "GET" else None
+        if aggregated.may_serve(groups, path) and (forwarded := await aggregated.answer(request, caller)) is not None:
+            return forwarded
+        answer = (
+            await metadata_paths.answer(request, path, groups, caller, self._openapi)
+            if request.method == "GET"
+            else None
+        )
         return answer if answer is not None else Call(request, paths.parse(groups, path), caller)
 
     async def _serve(self, call: Call, caller: Caller) -> web.StreamResponse:
@@ -107,7 +110,7 @@ class Router:
         if verb == "watch" or target.subresource in _STREAMS:
             return await _STREAMS.get(target.subresource, self._watch)(call)
         async with caller.session.seats, asyncio.timeout(REQUEST_TIMEOUT_S):
-            call.body = await _read_body(request)
+            call.body = await read_body(request)
             response = await _handler_of(verb, target)(call)
             # Written here, so that a client that does not read keeps only its own seats.
             await response.prepare(request)
@@ -144,23 +147,6 @@ def _handler_of(verb: str, target: Target) -> Verb:
     if kind.group == METRICS and not target.resource.is_stored:
         return reads.read_metrics
     return _OF_SUBRESOURCES.get((verb, target.subresource)) or _VERBS[verb]
-
-
-async def _read_body(request: web.BaseRequest) -> bytes:
-    too_large = Failure(413, "RequestEntityTooLarge", f"the body has more than {BODY_BYTES_MAX} bytes")
-    if not request.can_read_body:
-        return b""
-    if (request.content_length or 0) > BODY_BYTES_MAX:
-        raise too_large
-    if request.headers.get("Expect", "").lower() == "100-continue":
-        await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
-        request.writer.output_size = 0
-    body = bytearray()
-    async for chunk in request.content.iter_any():
-        body += chunk
-        if len(body) > BODY_BYTES_MAX:
-            raise too_large
-    return bytes(body)
 
 
 def _failure(request: web.BaseRequest, failed: Status) -> web.Response:

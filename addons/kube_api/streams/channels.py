@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coro
 from contextlib import asynccontextmanager, suppress
 from typing import Any, Protocol
 
+import orjson
 from aiohttp import WSMsgType, web
 
 from addons.kube_api.streams import upgrade
@@ -15,6 +16,9 @@ from addons.kube_api.streams.spdy import SpdyConnection, SpdyStream
 
 STDIN, STDOUT, STDERR, ERROR, RESIZE = range(5)
 V4, V5, V4_BASE64 = "v4.channel.k8s.io", "v5.channel.k8s.io", "v4.base64.channel.k8s.io"
+# The first protocols, which report an error as text, and success not at all.
+V1 = "channel.k8s.io"
+V1_BASE64 = "base64.channel.k8s.io"
 # Time for a client to open its streams, and to leave after the last message.
 SETUP_S, LINGER_S = 30.0, 30.0
 _CLOSE = 255
@@ -56,7 +60,11 @@ class WebSocketChannels:
 
     async def send(self, channel: int, data: bytes) -> None:
         """Send data. Raises ConnectionError."""
-        if self._socket.ws_protocol == V4_BASE64:
+        if channel == ERROR and data and self._socket.ws_protocol in (V1, V1_BASE64):
+            data = orjson.loads(data).get("message", "").encode()
+            if not data:
+                return
+        if self._socket.ws_protocol in (V4_BASE64, V1_BASE64):
             await self._socket.send_str(f"{channel}{base64.b64encode(data).decode()}")
         else:
             await self._socket.send_bytes(bytes([channel]) + data)
@@ -68,7 +76,7 @@ class WebSocketChannels:
                 continue
             frame = message.data.encode() if isinstance(message.data, str) else message.data
             channel, data = frame[0], frame[1:]
-            if self._socket.ws_protocol == V4_BASE64:
+            if self._socket.ws_protocol in (V4_BASE64, V1_BASE64):
                 try:
                     channel, data = channel - ord("0"), base64.b64decode(data)
                 except ValueError:
@@ -116,7 +124,7 @@ async def accept(
 ) -> AsyncIterator[tuple[Channels, web.StreamResponse]]:
     """Upgrade a request; yield its channels, and the response for its handler to return. Raises BadRequest."""
     if upgrade.is_websocket(request):
-        socket = await upgrade.to_websocket(request, (V5, V4, V4_BASE64))
+        socket = await upgrade.to_websocket(request, (V5, V4, V4_BASE64, V1, V1_BASE64))
         channels = WebSocketChannels(socket)
         # Clients take the first message for the sign that the command has started.
         await channels.send(next(each for each in (STDOUT, STDERR, ERROR) if each in expected), b"")

@@ -1,6 +1,7 @@
-"""The subresource `proxy` of pods and Services: an HTTP request through a forwarded port.
+"""The subresource `proxy` of pods and Services.
 
-The caller needs the permissions of `kubectl port-forward`, because the apiserver has no other way into a pod.
+A caller that may forward ports gets a connection to the pod, and a body of any size. For a caller with the permission
+for `proxy` alone, the apiserver sends the request.
 """
 
 from __future__ import annotations
@@ -9,13 +10,13 @@ import asyncio
 import random
 import socket
 import ssl
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager, closing, suppress
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
+from urllib.parse import quote
 
 import aiohttp
 from aiohttp import web
 from aiohttp.client_proto import ResponseHandler
-from multidict import CIMultiDict
 from steersman import errors, kinds
 from steersman.core.v1 import Pod, Service
 from steersman.discovery.v1 import EndpointSlice, EndpointSliceList
@@ -24,59 +25,61 @@ from typing_extensions import override
 from yarl import URL
 
 from addons.kube_api.encoding.status import BadRequest, Failure
+from addons.kube_api.rest import aggregated
 from addons.kube_api.rest.call import Call
+from addons.kube_api.streams import links
 from addons.kube_api.streams.pod_port import PodPort
 from addons.kube_api.streams.port_forward import parse_port
+from component_base.aggregation import forwarded
+from component_base.http_client import ResponseStream
 
 CHUNK_BYTES = 64 * 1024
-# Headers of one connection, and the caller's credentials, which a pod must not get.
-_NOT_FORWARDED = frozenset(
-    {"connection", "keep-alive", "proxy-authorization", "te", "trailer", "transfer-encoding", "upgrade", "expect"}
-    | {"authorization", "host"}
-)
 
 
 async def forward(call: Call) -> web.StreamResponse:
     """Pass a request to a pod, or to a ready pod of a Service, named `[SCHEME:]NAME[:PORT]`."""
-    request, parts = call.request, call.target.name.split(":")
+    request = call.request
+    parts = call.target.name.split(":")
     scheme, name, port = parts if len(parts) == 3 else ("http", *parts, "")[:3]
     if len(parts) > 3 or scheme not in ("", "http", "https"):
         raise BadRequest(f"invalid name {call.target.name!r}; expected [http:|https:]NAME[:PORT]")
     if "Upgrade" in request.headers:
         raise BadRequest("the proxy passes on no upgrades, such as WebSockets; use port-forward")
+    prefix = quote(f"/api/v1/namespaces/{call.target.namespace}/{call.kind.plural}/{call.target.name}/proxy", safe="/:")
+    headers = [*forwarded(request.headers.items()), ("X-Forwarded-Uri", request.rel_url.raw_path)]
+    if "text/html" in request.headers.get("Accept", ""):
+        # The links of a compressed page are not rewritten.
+        headers = [each for each in headers if each[0].lower() != "accept-encoding"]
+    async with AsyncExitStack() as stack:
+        try:
+            response = await stack.enter_async_context(_through_port(call, scheme or "http", name, port, headers))
+        except (errors.Forbidden, errors.Unavailable):
+            # Nothing was sent. The apiserver also reaches a server that does not listen on its pod's loopback.
+            response = await stack.enter_async_context(aggregated.exchange(request, call.caller, headers))
+        return await aggregated.relay(request, links.rewritten(response, prefix, name))
+
+
+@asynccontextmanager
+async def _through_port(
+    call: Call, scheme: str, name: str, port: str, headers: list[tuple[str, str]]
+) -> AsyncIterator[ResponseStream]:
+    """Send the request through a forwarded port. Raises ApiError before anything is sent, and Failure."""
+    request = call.request
     pod, number = await (_of_pod if call.kind.kind == "Pod" else _of_service)(call, name, port)
     path = "/" + "/".join(request.rel_url.raw_parts[len(request.rel_url.raw_parts) - call.target.rest :])
-    url = URL.build(
-        scheme=scheme or "http", host=name, path=path, query_string=request.rel_url.raw_query_string, encoded=True
-    )
+    url = URL.build(scheme=scheme, host=name, path=path, query_string=request.rel_url.raw_query_string, encoded=True)
+    body = request.content if request.can_read_body else None
     try:
         async with (
             _connected(call, pod, number) as session,
-            session.request(
-                request.method,
-                url,
-                headers=_forwarded(request.headers),
-                data=request.content if request.can_read_body else None,
-                allow_redirects=False,
-            ) as answer,
+            session.request(request.method, url, headers=headers, data=body, allow_redirects=False) as answer,
         ):
-            response = web.StreamResponse(status=answer.status, headers=_forwarded(answer.headers))
-            await response.prepare(request)
-            async for chunk in answer.content.iter_any():
-                await response.write(chunk)
-            return response
+            received = [(key.lower(), value) for key, value in answer.headers.items()]
+            yield ResponseStream(answer.status, received, answer.content.iter_any())
     except (aiohttp.ClientError, OSError) as error:
         raise Failure(
             503, "ServiceUnavailable", f"port {number} of pod {pod} did not answer in HTTP: {error}"
         ) from error
-
-
-def _forwarded(headers: Mapping[str, str]) -> CIMultiDict[str]:
-    return CIMultiDict(
-        (name, value)
-        for name, value in headers.items()
-        if name.lower() not in _NOT_FORWARDED and not name.lower().startswith("impersonate-")
-    )
 
 
 async def _of_pod(call: Call, name: str, port: str) -> tuple[str, int]:

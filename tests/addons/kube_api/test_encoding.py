@@ -14,7 +14,8 @@ from steersman.messages import codec
 
 from addons.kube_api.encoding import bodies, go_structs, json_form, schema_props, wire
 from addons.kube_api.encoding.status import BadRequest
-from addons.kube_api.rest import discovery, openapi
+from addons.kube_api.openapi import v3
+from addons.kube_api.rest import discovery
 from addons.kube_api.rest.resources import Catalog
 from component_base.spdy_dictionary import DICTIONARY
 from tests.apiserver.objects import deployment
@@ -123,7 +124,7 @@ def test_every_group_has_its_documents():
     assert listed == set(groups)
     for versions in groups.values():
         for resources in versions.values():
-            document = openapi.document(resources.values())
+            document = v3.document(resources.values())
             references = {part.partition('"')[0] for part in json.dumps(document).split("#/components/schemas/")[1:]}
             assert references <= document["components"]["schemas"].keys()
 
