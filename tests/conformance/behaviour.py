@@ -8,7 +8,7 @@ A test of several behaviours names them all. A parametrised test names its cases
 The test runs in virtual time on a control plane with all controllers, the scheduler and fake nodes. Behaviours of
 containers need a cluster with real ones: `@behaviour(NAME, real=True)` marks a test that takes the fixture `cluster`.
 
-`./dev conformance` runs them all and writes `docs/conformance.md`.
+`./dev conformance` runs them all and writes `build/conformance.md`.
 """
 
 from __future__ import annotations

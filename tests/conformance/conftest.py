@@ -1,4 +1,4 @@
-"""Keeps the results of the run for `docs/conformance.md`."""
+"""Keeps the results of the run for `build/conformance.md`."""
 
 from __future__ import annotations
 

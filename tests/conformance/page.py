@@ -1,4 +1,4 @@
-"""`python -m tests.conformance.page`: merges the results of the last runs into docs/conformance.md."""
+"""`python -m tests.conformance.page`: merges the results of the last runs into build/conformance.md."""
 
 from __future__ import annotations
 
@@ -13,16 +13,15 @@ from tests.conformance.behaviour import ATTRIBUTE, catalogue
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 RESULTS = ROOT / "build" / "conformance.json"
-PAGE = ROOT / "docs" / "conformance.md"
+PAGE = ROOT / "build" / "conformance.md"
 LEFT_OUT = Path(__file__).with_name("left_out.tsv")
 HOLDS, FAILS, SKIPPED, NOT_RUN = "yes", "no: the test fails", "no: the test was skipped", "no: the test has not run"
 REAL, SIMULATED = "real", "simulated"
 
 HEAD = """\
-# Conformance
+# Our own conformance tests
 
-**These are our own tests, and not a certification.** Kubernetes' conformance suite has not been run
-here. The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**, with one line below for each test.
+The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**, with one line below for each test.
 `./dev conformance` runs them and writes this page. A skipped test counts as "no".
 
 | containers | the test runs on | behaviours | hold |
@@ -32,7 +31,7 @@ here. The tests in `tests/conformance/` follow its list for **Kubernetes 1.37**,
 
 A simulated test cannot show that a container runs or that a packet arrives. `pytest -m long tests/faults/conformance`
 takes behaviours out of the control plane, and checks that a selection of the simulated tests then fails.
-[differences.md](differences.md#known-faults) lists faults that the tests do not find.
+[differences.md](../docs/differences.md#known-faults) lists faults that the tests do not find.
 
 ## Left out
 
@@ -82,7 +81,7 @@ def text(results: dict[str, str]) -> str:
 
 def main() -> None:
     """Merge the results of the last run into the page."""
-    PAGE.write_text(text({**recorded(PAGE.read_text()), **json.loads(RESULTS.read_text())}))
+    PAGE.write_text(text({**recorded(PAGE.read_text() if PAGE.exists() else ""), **json.loads(RESULTS.read_text())}))
     # Kept, they would replace newer results of others on the page.
     RESULTS.unlink()
 

@@ -34,3 +34,10 @@ async def test_the_life_of_a_certificate_request(plane: ControlPlane) -> None:
     await client.update_status(found)
     status = (await client.get("life")).status
     assert (status.certificate, [each.type for each in status.conditions]) == (issued, ["Approved", "Seen"])
+    other = await client.create(certificate_request("other"))
+    other.metadata.annotations["reviewed"] = "yes"
+    noted = await auth_reviews.decide(plane.api, other, "Noted", reason="Test")
+    assert ([each.type for each in noted.status.conditions], noted.metadata.annotations["reviewed"]) == (
+        ["Noted"],
+        "yes",
+    )

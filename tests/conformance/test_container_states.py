@@ -9,7 +9,7 @@ from steersman.core.v1 import ContainerStatus, EphemeralContainer, Pod
 from steersman.messages.codec import decode
 
 from tests.conformance.behaviour import behaviour
-from tests.conformance.real_pods import FOREVER, RealPods, container, main_status, pod
+from tests.conformance.real_pods import FOREVER, IDLE, WAIT_S, RealPods, container, main_status, pod
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long]
 
@@ -163,3 +163,19 @@ def test_the_hosts_file_belongs_to_pods_with_a_network_of_their_own(pods: RealPo
     node_ip = pods.ready("host-hosts").status.pod_ip
     assert f"{node_ip}\thost-hosts" not in (shown := pods.log("host-hosts"))
     assert node in shown
+    assert pods.log("hosts", "main").startswith("# Kubernetes-managed hosts file.\n")
+    assert shown.startswith("# Kubernetes-managed hosts file (host network).\n")
+
+
+@behaviour("validates basic preemption works", real=True)
+def test_a_node_offers_the_extended_resource_of_an_administrator_and_pods_preempt_for_it(pods: RealPods) -> None:
+    resource = "example.com/dongle"
+    needy = container(IDLE, resources={"limits": {resource: "1"}})
+    pods.api.nodes.patch("n1", {"status": {"capacity": {resource: "1"}}}, subresource="status")
+    pods.create(pod("low", needy))
+    pods.ready("low")
+    pods.create(pod("high", needy, priorityClassName="system-cluster-critical"))
+    pods.ready("high")
+    assert not pods.api.pods.list(label_selector="app=low")
+    pods.api.nodes.patch("n1", {"status": {"capacity": {resource: None}}}, subresource="status")
+    pods.api.nodes.wait("n1", lambda node: resource not in node.status.allocatable, timeout_s=WAIT_S)

@@ -9,6 +9,7 @@ from steersman.core.v1 import Pod
 from steersman.rules.conditions import has_condition, is_active
 from steersman.testing import ControlPlane
 
+from addons.kube_api.encoding.revisions import in_go_form
 from controllers.daemon_set.placement import node_of
 from tests.conformance.behaviour import behaviour
 from tests.conformance.history import recorded
@@ -131,6 +132,9 @@ async def test_a_rolling_update(plane: ControlPlane) -> None:
     revisions = {each.revision: each.metadata.labels[HASH] for each in await plane.api.controllerrevisions.list()}
     assert sorted(revisions) == [1, 2]
     assert {pod.metadata.labels[HASH] for pod in await active_pods(plane.api)} == {revisions[2]}
+    # Go clients find the current revision by comparing these bytes with their own JSON.
+    [current] = [each for each in await plane.api.controllerrevisions.list() if each.revision == 2]
+    assert b'"resources":{},"terminationMessagePath"' in in_go_form(current.SerializeToString())
 
 
 @behaviour("verify changes to a daemon set status")

@@ -63,6 +63,8 @@ def test_the_hosts_file_has_the_pod(client: World) -> None:
 @behaviour("DNS for the cluster", real=True)
 def test_the_apiserver_has_a_name(client: World) -> None:
     assert resolves(client, "kubernetes.default.svc.cluster.local", cluster_ip(client, "kubernetes"))
+    # Resolvers try this name first, and some give up after any other error.
+    assert "NXDOMAIN" in lookup(client, "kubernetes.default.svc.cluster.local.default.svc.cluster.local.")
 
 
 @behaviour("DNS for services", real=True)

@@ -85,7 +85,7 @@ def unknown_words(line):
 def test_command_lines_use_existing_commands_and_flags():
     wrong = []
     for name, text in pages().items():
-        if name not in ("CHANGELOG.md", "docs/cli/reference.md", "docs/conformance.md"):
+        if name not in ("CHANGELOG.md", "docs/cli/reference.md"):
             typed = re.findall(r"^(?:\$ |    )?(?:sudo )?(steer .*[^.\n])$", "\n".join(BLOCK.findall(text)), re.M)
             lines = [*typed, *(span for span in spans(text) if span.startswith("steer "))]
             wrong += [f"{name}: {line}: {word}" for line in lines for word in unknown_words(line)]
@@ -116,5 +116,5 @@ def test_the_readme_names_the_addons_that_exist():
 def test_kinds_that_are_listed_as_missing_are_not_served():
     section = pages()["docs/differences.md"].partition("## Missing kinds")[2].partition("\n## ")[0]
     missing = {kind for cell in re.findall(r"^\| ([A-Z][^|]*) \|", section, re.M) for kind in cell.split(", ")}
-    assert "APIService" in missing
+    assert "FlowSchema" in missing
     assert missing.isdisjoint(kind.kind for kind in kinds.built_in())
