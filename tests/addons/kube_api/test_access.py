@@ -10,7 +10,7 @@ from steersman.core.v1 import ConfigMap
 from steersman.rbac.v1 import ClusterRole
 
 from addons.kube_api import callers
-from addons.kube_api.rest.router import BODY_BYTES_MAX
+from addons.kube_api.rest.call import BODY_BYTES_MAX
 from tests.parity.scenario import manifest
 from tests.support.eventually import eventually
 from tests.support.kube_api import account_token
