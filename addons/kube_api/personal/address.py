@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
+from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
@@ -15,6 +16,9 @@ from steersman.config import Context
 from steersman.rules.services import kube_api
 
 HANDSHAKE_TIMEOUT_S = 10.0
+# An addon that was just enabled needs some seconds to listen.
+ATTEMPTS = 15
+RETRY_S = 1.0
 _UNIX = "unix:"
 
 
@@ -80,7 +84,11 @@ async def _first_certified(
     tls.hostname_checks_common_name = False
     mismatch = ""
     silence = ""
-    for route in routes:
+    pending = deque((route, 1) for route in dict.fromkeys(routes))
+    while pending:
+        route, attempt = pending.popleft()
+        if attempt > 1:
+            await asyncio.sleep(RETRY_S)
         for candidate in candidates:
             try:
                 await _handshake(route, candidate.host, tls)
@@ -95,6 +103,8 @@ async def _first_certified(
                     f"the addon kube-api does not answer at {route}: {error.strerror or 'timed out'}; "
                     "check the firewall and steer status, or name its address with --server"
                 )
+                if isinstance(error, ConnectionRefusedError) and attempt < ATTEMPTS:
+                    pending.append((route, attempt + 1))
                 break
     raise CommandError(mismatch or silence)
 

@@ -14,6 +14,7 @@ import yaml
 from steersman import config
 from steersman.discovery.v1 import EndpointSlice
 
+from addons.kube_api.personal import address
 from tests.support.controllers.manager import run_controllers
 from tests.support.eventually import eventually
 from tests.support.steer_command import Done
@@ -60,6 +61,18 @@ async def test_a_kubeconfig_has_its_role_until_it_is_revoked(steer, served, anon
     async with run_controllers(served):
         await steer(done.err.rpartition("steer ")[2])
         await eventually(lambda: answers("/api/v1/pods", 401))
+
+
+async def test_an_addon_that_is_starting_is_waited_for(steer, served, api, anonymous, monkeypatch):
+    connect = asyncio.open_connection
+
+    async def refuse_once(*_arguments, **_options):
+        monkeypatch.setattr(asyncio, "open_connection", connect)
+        raise ConnectionRefusedError
+
+    monkeypatch.setattr(asyncio, "open_connection", refuse_once)
+    found = await address.find(api, config.Context("test", "localhost:6443"), served.ca.read_bytes(), "localhost")
+    assert found.port == anonymous.port
 
 
 async def test_a_kubeconfig_that_would_not_work_is_refused_and_leaves_nothing(steer, api, tmp_path):
