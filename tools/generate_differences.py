@@ -20,7 +20,7 @@ TITLES = {
     "missing": "Missing",
 }
 REQUIRED = {"area", "steersman", "reason", "why"}
-OPTIONAL = {"more", "findings", "requests", "rest", "kubectl"}
+OPTIONAL = {"more", "findings", "requests", "rest", "validation", "kubectl"}
 
 
 def page() -> str:

@@ -29,6 +29,9 @@ class ClaimResize(AdmissionPlugin):
     async def admit(self, write: WriteAttributes[PersistentVolumeClaim]) -> None:
         if write.old is None:
             return
+        if "storage" not in write.obj.spec.resources.requests:
+            # Validation reports it.
+            return
         sizes = [each.spec.resources.requests["storage"].value for each in (write.old, write.obj)]
         try:
             before, after = map(quantity.parse, sizes)

@@ -90,7 +90,9 @@ class ObjectApplier:
                 )
                 return replace(written, warnings=[*application.warnings, *written.warnings])
             except errors.ObjectNotFound:
-                if uid or version or request.subresource:
+                if uid and options.allow_missing and not request.subresource:
+                    raise errors.Conflict(steps.resource, request.name, f"no object has the uid {uid}") from None
+                if uid or (version and not options.allow_missing) or request.subresource:
                     raise
             request.may_create()
             try:
@@ -139,6 +141,7 @@ class _Application:
         """Return the object to create."""
         obj: ApiObject = decode_result(self.steps.kind.message, self.fields, self.request.name)
         obj.metadata.name, obj.metadata.namespace = self.request.name, self.request.namespace
+        obj.metadata.ClearField("resource_version")
         return obj
 
     async def change(self, obj: ApiObject) -> ApiObject:

@@ -31,10 +31,13 @@ def mark_for_deletion(obj: ApiObject, options: DeleteOptions, strategy: Strategy
     """
     requested_s = options.grace_period_seconds if options.HasField("grace_period_seconds") else None
     if requested_s is not None and requested_s < 0:
-        raise errors.BadRequest("options.grace_period_seconds", f"{requested_s} is negative")
+        # As in Kubernetes.
+        requested_s = 1
     grace_s = strategy.grace_period_s(obj, requested_s)
     marked = copy_of(obj)
     metadata = marked.metadata
+    if strategy.deletion_finalizer not in ("", *metadata.finalizers) and not metadata.HasField("deletion_timestamp"):
+        metadata.finalizers.append(strategy.deletion_finalizer)
     _set_propagation(metadata, options, strategy.default_propagation)
     if metadata.HasField("deletion_timestamp") and metadata.deletion_grace_period_seconds <= grace_s:
         return marked

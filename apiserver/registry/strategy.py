@@ -92,8 +92,8 @@ class Strategy(Generic[M]):
     keeps_status_on_create: ClassVar[bool] = False
     """Objects can be created with their status, as node agents register nodes."""
 
-    status_metadata: ClassVar[tuple[str, ...]] = ("labels", "annotations")
-    """The maps of the metadata that a write of the status can change."""
+    status_metadata: ClassVar[tuple[str, ...]] = ("labels", "annotations", "finalizers")
+    """The parts of the metadata that a write of the status can change."""
 
     has_default_list_keys: ClassVar[bool] = False
     """`default` can set fields by which list elements are identified, other than the protocol of a port."""
@@ -106,6 +106,9 @@ class Strategy(Generic[M]):
 
     default_propagation: ClassVar[str] = ""
     """Propagation policy of deletes that have none: "Orphan"; empty: dependents are deleted in the background."""
+
+    deletion_finalizer: ClassVar[str] = ""
+    """A finalizer that an object gets when its deletion begins."""
 
     indexed_fields: ClassVar[tuple[str, ...]] = ()
     """Fields of which many watchers each select one value, as node agents select the pods of their node."""

@@ -33,7 +33,7 @@ def set_on_create(obj: ApiObject, *, uid: str, now: Timestamp) -> None:
 
 
 def copy_maps(metadata: ObjectMeta, source: ObjectMeta, names: Iterable[str]) -> None:
-    """Replace labels or annotations with the same maps of `source`."""
+    """Replace labels, annotations or finalizers with the ones of `source`."""
     for name in names:
         metadata.ClearField(name)
         getattr(metadata, name).MergeFrom(getattr(source, name))
@@ -59,6 +59,9 @@ def restore_on_update(new: ApiObject, old: ApiObject, *, has_status: bool) -> No
     metadata.ClearField("deletion_grace_period_seconds")
     if old.metadata.HasField("deletion_grace_period_seconds"):
         metadata.deletion_grace_period_seconds = old.metadata.deletion_grace_period_seconds
+    metadata.uid = metadata.uid or old.metadata.uid
+    if not (metadata.namespace and old.metadata.namespace):
+        metadata.namespace = old.metadata.namespace
     metadata.generation = old.metadata.generation
     metadata.generate_name = old.metadata.generate_name
     metadata.ClearField("resource_version")

@@ -88,7 +88,7 @@ class ObjectUpdater:
 
         async def change(new: ApiObject) -> ApiObject:
             copy_status(new, obj)
-            if was_read:
+            if was_read or options.require_version:
                 system_fields.copy_maps(new.metadata, obj.metadata, self._steps.strategy.status_metadata)
             return new
 
@@ -100,7 +100,8 @@ class ObjectUpdater:
         """Modify the object with the name of `obj`, and with its uid and resource version where `obj` has them."""
         metadata = obj.metadata
         if options.require_version and not metadata.resource_version and update_rules.needs_version(self._steps.kind):
-            await self._steps.reader.get(metadata.namespace, metadata.name)
+            stored = await self._steps.reader.get(metadata.namespace, metadata.name)
+            self._decode_expected(stored, metadata.name, "", metadata.uid)
             missing = FieldViolation("metadata.resourceVersion", "must be specified for an update")
             self._steps.raise_if_invalid(obj, [missing])
         return await self.modify(
@@ -192,7 +193,7 @@ class ObjectUpdater:
         return obj
 
     def _check_version(self, name: str, revision: int, expected: str) -> None:
-        if expected and expected != str(revision):
+        if expected and expected not in (str(revision), "0"):
             why = f"it is at resource version {revision}, the write was made for {expected}"
             raise errors.Conflict(self._steps.resource, name, why)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from steersman.apiextensions.v1.custom_resource_definition_pb2 import CustomResourceDefinition
 from steersman.custom_resources.kind import kinds_of
 from steersman.errors import FieldViolation
-from steersman.rules.crd_schema.schema import has_expressions
+from steersman.rules.crd_schema.schema import has_expressions, warnings
 from steersman.rules.validation import custom_resource_definition
 from typing_extensions import override
 
@@ -30,12 +30,7 @@ class CustomResourceDefinitionStrategy(Strategy[CustomResourceDefinition]):
     """Defaults, validation, and the messages that follow from the schemas."""
 
     message = CustomResourceDefinition
-
-    @override
-    def prepare_create(self, obj: CustomResourceDefinition) -> None:
-        super().prepare_create(obj)
-        if custom_resource_definition.FINALIZER not in obj.metadata.finalizers:
-            obj.metadata.finalizers.append(custom_resource_definition.FINALIZER)
+    deletion_finalizer = custom_resource_definition.FINALIZER
 
     @override
     def default(self, obj: CustomResourceDefinition) -> None:
@@ -74,3 +69,11 @@ class CustomResourceDefinitionStrategy(Strategy[CustomResourceDefinition]):
         self, new: CustomResourceDefinition, old: CustomResourceDefinition
     ) -> list[FieldViolation]:
         return custom_resource_definition.validate_status(new)
+
+    @override
+    def warnings(self, obj: CustomResourceDefinition) -> list[str]:
+        return [
+            text
+            for each in obj.spec.versions
+            for text in warnings(custom_resource_definition.schema_of(each), each.name)
+        ]

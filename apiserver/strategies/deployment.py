@@ -16,7 +16,7 @@ class DeploymentStrategy(Strategy[Deployment]):
     """Defaults and validation."""
 
     message = Deployment
-    status_metadata = ("annotations",)
+    status_metadata = ("annotations", "finalizers")
 
     @override
     def default(self, obj: Deployment) -> None:

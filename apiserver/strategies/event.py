@@ -7,6 +7,7 @@ from typing import ClassVar
 from steersman.core.v1.event_pb2 import Event
 from steersman.errors import FieldViolation
 from steersman.rules.validation import event as validation
+from steersman.rules.validation.names import path_segment
 from typing_extensions import override
 
 from apiserver.registry.strategy import Strategy
@@ -31,3 +32,7 @@ class EventStrategy(Strategy[Event]):
     @override
     def validate(self, obj: Event) -> list[FieldViolation]:
         return validation.core(obj)
+
+    @override
+    def validate_name(self, name: str) -> list[FieldViolation]:
+        return path_segment("metadata.name", name)

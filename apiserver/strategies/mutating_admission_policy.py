@@ -30,3 +30,9 @@ class MutatingAdmissionPolicyStrategy(Strategy[MutatingAdmissionPolicy]):
     @override
     def validate(self, obj: MutatingAdmissionPolicy) -> list[FieldViolation]:
         return validation.mutating_policy(obj)
+
+    @override
+    def warnings(self, obj: MutatingAdmissionPolicy) -> list[str]:
+        from steersman.rules.admission.mutating_policy import MutatingPolicy
+
+        return [f"{field}: {text}" for field, text in MutatingPolicy(obj).warnings()]

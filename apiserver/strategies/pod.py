@@ -77,6 +77,9 @@ class PodStrategy(Strategy[Pod]):
     def prepare_update(self, new: Pod, old: Pod) -> None:
         if new.spec != old.spec:
             keep_zero_values(new.spec, old.spec)
+            for name in ("priority", "preemption_policy"):
+                if old.spec.HasField(name) and not new.spec.HasField(name):
+                    setattr(new.spec, name, getattr(old.spec, name))
 
     @override
     def validate(self, obj: Pod) -> list[FieldViolation]:

@@ -60,6 +60,10 @@ class ServiceStrategy(Strategy[Service]):
                 port.node_port = 0
 
     @override
+    def prepare_status_update(self, new: Service, old: Service) -> None:
+        defaulting.load_balancer(new.status.load_balancer)
+
+    @override
     def validate(self, obj: Service) -> list[FieldViolation]:
         return validation.validate(obj)
 

@@ -41,6 +41,10 @@ class ValidatingAdmissionPolicyStrategy(Strategy[ValidatingAdmissionPolicy]):
             _check_types(new, generation=old.metadata.generation + 1)
 
     @override
+    def warnings(self, obj: ValidatingAdmissionPolicy) -> list[str]:
+        return [f"{each.field_ref}: {each.warning}" for each in obj.status.type_checking.expression_warnings]
+
+    @override
     def validate(self, obj: ValidatingAdmissionPolicy) -> list[FieldViolation]:
         return validation.validating_policy(obj)
 

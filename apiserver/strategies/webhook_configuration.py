@@ -39,6 +39,12 @@ class _ConfigurationStrategy(Strategy[M]):
         return validation.configuration(obj)
 
     @override
+    def warnings(self, obj: M) -> list[str]:
+        from steersman.rules.admission.webhook import Webhook
+
+        return [f"{each.name}: {field}: {text}" for each in Webhook.all_of(obj) for field, text in each.warnings()]
+
+    @override
     def bumps_generation(self, new: M, old: M) -> bool:
         return new.webhooks != old.webhooks
 

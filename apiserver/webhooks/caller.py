@@ -87,6 +87,8 @@ class WebhookCaller:
         Raises:
             WebhookFailure: it has none within the timeout.
         """
+        if config.ca_bundle and b"-----BEGIN" not in config.ca_bundle:
+            raise WebhookFailure("its caBundle contains no certificates in PEM")
         try:
             async with asyncio.timeout(timeout_s), self._finder.find(config) as server:
                 return await exchange(WebhookServer(server, config.ca_bundle))

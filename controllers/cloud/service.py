@@ -15,6 +15,7 @@ from steersman.controller.manager import Manager
 from steersman.core.v1.node_pb2 import Node
 from steersman.core.v1.service_pb2 import LoadBalancerStatus, Service
 from steersman.discovery.v1.endpoint_slice_pb2 import EndpointSlice
+from steersman.rules.defaults import service as defaulting
 
 from controllers.cloud import service_plan as planning
 from controllers.cloud.provider_client import retry_queue
@@ -123,6 +124,7 @@ class ServiceController:
         log.info("load balancer deleted", service=str(key_of(service)))
 
     async def _write_status(self, service: Service, status: LoadBalancerStatus) -> None:
+        defaulting.load_balancer(status)
         if service.status.load_balancer == status:
             return
 

@@ -124,7 +124,7 @@ def _compare(
     total = sum(used.values(), Fraction(0))
     current = MetricValueStatus()
     current.average_value.value = show(total / len(used), resource)
-    if target.type != "Utilization":
+    if target.HasField("average_value"):
         wanted = dict.fromkeys(counted, Fraction(quantity.parse(target.average_value.value)))
         return _Usage(used, wanted, wanted), current, f"{current.average_value.value} / {target.average_value.value}"
     container = part_of(metric).container if metric.type == "ContainerResource" else ""
@@ -172,7 +172,7 @@ def _of_value(
     """Return the recommendation for one value that all pods share."""
     target = part_of(metric).target
     current = MetricValueStatus()
-    if target.type == "AverageValue":
+    if target.HasField("average_value") and not (target.type == "Value" and target.HasField("value")):
         wanted, existing = Fraction(quantity.parse(target.average_value.value)), scale.status.replicas
         current.average_value.value = show(value / existing if existing else value)
         within = existing > 0 and tolerance.accepts(value / (wanted * existing))

@@ -60,22 +60,18 @@ async def test_a_policy_has_no_effect_without_a_binding(served: Served, api: Api
     await api.deployments.create(deployment(replicas=6))
 
 
-async def test_errors_of_types_are_refused_with_their_position(api: Api) -> None:
+async def test_errors_of_types_are_warnings_with_their_position(api: Api) -> None:
     wrong = [
         {"expression": "object.spec.replicaz <= 5"},
         {"expression": "object.spec.replicas", "messageExpression": "object.spec.replicas"},
         {"expression": "true"},
     ]
-    with pytest.raises(errors.Invalid) as caught:
-        await api.validatingadmissionpolicies.create(decoded(REPLICAS, validations=wrong))
-    first, second, third = caught.value.violations
-    assert first.field == "spec.validations[0].expression"
-    assert "line 1, column 12: undefined field 'replicaz'" in first.description
-    assert second.description == "the result must be bool, and is int"
-    assert (third.field, third.description) == (
-        "spec.validations[1].messageExpression",
-        "the result must be string, and is int",
-    )
+    made = await api.validatingadmissionpolicies.create(decoded(REPLICAS, validations=wrong))
+    first, second, third = made.status.type_checking.expression_warnings
+    assert first.field_ref == "spec.validations[0].expression"
+    assert "apps/v1 Deployment: line 1, column 12: undefined field 'replicaz'" in first.warning
+    assert second.warning.endswith("the result must be bool, and is int")
+    assert third.field_ref == "spec.validations[1].messageExpression"
 
 
 async def test_a_policy_for_several_kinds_warns_of_those_that_it_does_not_fit(served: Served, api: Api) -> None:
@@ -279,7 +275,6 @@ async def test_malformed_policies_are_refused(api: Api) -> None:
         "spec.matchConstraints.resourceRules[0].apiGroups",
         "spec.matchConstraints.resourceRules[0].apiVersions",
         "spec.matchConstraints.resourceRules[0].operations[0]",
-        "spec.matchConstraints.resourceRules[0].resources[0]",
         "spec.failurePolicy",
         "spec.variables[0].name",
         "spec.validations",
@@ -305,9 +300,9 @@ async def test_policies_for_custom_resources_have_types(served: Served, api: Api
     group = tabs.kind.group
     rules = [{"apiGroups": [group], "apiVersions": ["v1"], "operations": ["*"], "resources": ["crontabs"]}]
     matched: dict[str, Any] = {"matchConstraints": {"resourceRules": rules}}
-    with pytest.raises(errors.Invalid, match="undefined field 'replicaz'"):
-        wrong = decoded(REPLICAS, **matched, validations=[{"expression": "object.spec.replicaz == 1"}])
-        await api.validatingadmissionpolicies.create(wrong)
+    wrong = decoded(REPLICAS, **matched, validations=[{"expression": "object.spec.replicaz == 1"}])
+    await api.validatingadmissionpolicies.create(wrong, dry_run=True)
+    assert "undefined field 'replicaz'" in served.warnings[-1]
     await enforce(served, api, decoded(REPLICAS, **matched))
     await tabs.create(definitions.custom(tabs, "a", spec={"replicas": 5}))
     with pytest.raises(errors.Forbidden, match="failed expression"):

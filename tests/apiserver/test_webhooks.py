@@ -214,11 +214,11 @@ async def test_match_conditions_and_selectors_choose_requests(served: Served, ap
         await enforce(served, api, made)
         assert not (await api.configmaps.create(config_map("skip-me", x="1"))).data.get("a")
         assert (await api.configmaps.create(config_map("c", x="1"))).data["a"] == "1"
-    with pytest.raises(errors.Invalid, match=r"matchConditions\[0\].expression: line 1, column 7: undefined field"):
-        wrong = [{"name": "wrong", "expression": "object.nome == 'a'"}]
-        await api.mutatingwebhookconfigurations.create(
-            configuration("Mutating", {"url": "https://a/"}, "wrong", matchConditions=wrong)
-        )
+    wrong = [{"name": "wrong", "expression": "object.nome == 'a'"}]
+    await api.mutatingwebhookconfigurations.create(
+        configuration("Mutating", {"url": "https://localhost:1/"}, "wrong", matchConditions=wrong)
+    )
+    assert "line 1, column 7: undefined field" in served.warnings[-1]
 
 
 async def test_a_webhook_can_deny_streams_to_pods(served: Served, api: Api, tmp_path: Path) -> None:
@@ -254,8 +254,55 @@ async def test_malformed_configurations_are_refused(api: Api) -> None:
     assert {each.field for each in caught.value.violations} == {
         "webhooks[0].name",
         "webhooks[0].clientConfig.url",
-        "webhooks[0].clientConfig.caBundle",
         "webhooks[0].sideEffects",
         "webhooks[0].timeoutSeconds",
         "webhooks[0].admissionReviewVersions",
     }
+
+
+async def test_a_leader_that_gives_up_before_a_silent_webhook_succeeds_next(
+    served: Served, api: Api, tmp_path: Path
+) -> None:
+    is_over = asyncio.Event()
+
+    async def stay_silent(request: dict[str, Any]) -> dict[str, Any]:
+        if len(server.requests) == 1:
+            await is_over.wait()
+        return denied("asked again")
+
+    rules = [{"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["CREATE"], "resources": ["leases"]}]
+    leases = served.as_user("system:kube-controller-manager").leases
+    lease = Lease(metadata={"name": "leader", "namespace": "kube-system", "labels": {"a": "b"}})
+    async with webhook_server(tmp_path, stay_silent) as server:
+        await enforce(
+            served,
+            api,
+            configuration(
+                "Validating", server.client_config(), rules=rules, objectSelector={"matchLabels": {"a": "b"}}
+            ),
+        )
+        first = asyncio.create_task(leases.create(lease))
+        await eventually(lambda: server.requests)
+        first.cancel()
+        await asyncio.wait([first])
+        await leases.list(namespace="kube-system")
+        await leases.create(lease)
+        is_over.set()
+
+
+async def test_a_placeholder_for_the_authority_is_stored_and_trusts_no_server(
+    served: Served, api: Api, tmp_path: Path
+) -> None:
+    async with webhook_server(tmp_path, lambda request: denied("asked")) as server:
+        await enforce(served, api, configuration("Validating", {**server.client_config(), "caBundle": "Cg=="}))
+        with pytest.raises(errors.FailedPrecondition, match="caBundle contains no certificates"):
+            await api.configmaps.create(config_map())
+
+
+async def test_a_webhook_that_knows_only_v1beta1_is_asked(served: Served, api: Api, tmp_path: Path) -> None:
+    async with webhook_server(tmp_path, lambda request: {**denied("asked"), "uid": ""}) as server:
+        await enforce(
+            served, api, configuration("Validating", server.client_config(), admissionReviewVersions=["v1beta1"])
+        )
+        with pytest.raises(errors.Forbidden, match="asked"):
+            await api.configmaps.create(config_map())

@@ -5,6 +5,7 @@
 # type      its media type; default: JSON
 # headers   further headers
 # code      the status that Kubernetes must answer with; `until`: the request is repeated until it does
+# says      a phrase that both error messages must have
 # saves     X: `$X` is the resource version of the response, and `$NEXTX` its token for the next page
 # only      the fields of the response that are compared; default: all
 
@@ -165,3 +166,33 @@ discovery:
 - {request: GET /apis/authorization.k8s.io/v1, code: 200}
 - {request: GET /apis/rbac.authorization.k8s.io/v1, code: 200}
 - {request: GET /.well-known/openid-configuration, code: 200, only: [response_types_supported, id_token_signing_alg_values_supported]}
+
+phrases that programs match:
+- {request: GET /apis/apps/v1/~/deployments/web/status, headers: {Impersonate-User: jo}, code: 403,
+  says: 'deployments.apps "web" is forbidden: User "jo" cannot get resource "deployments/status" in API group "apps" in the namespace "$NS"'}
+- {request: DELETE /api/v1/namespaces/default, code: 403, says: this namespace may not be deleted}
+- {request: "GET /api/v1/~/configmaps?resourceVersion=999999999", code: 504, says: Too large resource version}
+- {request: POST /apis/apps/v1/~/statefulsets, object: "statefulset {spec: {replicas: 0}}", only: [kind]}
+- {request: PUT /apis/apps/v1/~/statefulsets/web, object: "statefulset {spec: {serviceName: a}}", code: 422,
+  says: "spec: Forbidden: updates to statefulset spec for fields other than"}
+- {request: PUT /apis/rbac.authorization.k8s.io/v1/~/rolebindings/web, object: rolebinding, code: 201}
+- {request: PUT /apis/rbac.authorization.k8s.io/v1/~/rolebindings/web, object: "rolebinding {roleRef: {name: a}}", says: cannot change roleRef}
+- {request: POST /api/v1/~/configmaps, object: "configmap {immutable: true}", code: 201}
+- {request: PUT /api/v1/~/configmaps/web, object: "configmap {immutable: true, data: {a: b}}", says: field is immutable}
+- {request: PUT /apis/coordination.k8s.io/v1/~/leases/a, object: "lease {name: a, metadata: {resourceVersion: '5'}}", code: 201, only: [kind]}
+- {request: PUT /apis/coordination.k8s.io/v1/~/leases/a, object: "lease {name: a}", only: [reason], says: must be specified for an update}
+- {request: POST /api/v1/~/resourcequotas, object: "quota {spec: {hard: {secrets: 0}}}", only: [kind]}
+- {request: PUT /api/v1/~/resourcequotas/web/status, object: "quota {status: {hard: {secrets: 0}, used: {secrets: 0}}}", only: [kind]}
+- {request: "POST /api/v1/~/secrets?dryRun=All", object: secret, until: 403,
+  says: "exceeded quota: web, requested: secrets=1, used: secrets=0, limited: secrets=0"}
+
+pod security of an earlier version:
+- {request: PATCH /api/v1/~, type: application/merge-patch+json, only: [kind],
+  body: {metadata: {labels: {pod-security.kubernetes.io/enforce: baseline, pod-security.kubernetes.io/enforce-version: v1.33}}}}
+- {request: "POST /api/v1/~/pods?dryRun=All", object: "pod {pod: {hostPID: true}}", until: 403, says: 'violates PodSecurity "baseline:v1.33"'}
+- {request: "POST /api/v1/~/pods?dryRun=All", object: "pod {main: {livenessProbe: {tcpSocket: {host: localhost, port: 1}}}}", code: 201, only: [kind]}
+
+approval takes annotations and any condition:
+- {request: POST /apis/certificates.k8s.io/v1/certificatesigningrequests, object: csr, only: [kind]}
+- {request: PATCH /apis/certificates.k8s.io/v1/certificatesigningrequests/$NS/approval, type: application/merge-patch+json, code: 200,
+  body: {metadata: {annotations: {a: b}}, status: {conditions: [{type: Reviewed, status: "True"}]}}, only: [metadata.annotations, status.conditions.type]}

@@ -63,6 +63,8 @@ def send(cluster, namespace, step, versions):
     media_type = response.headers.get("Content-Type", "").partition(";")[0]
     documents = [json.loads(line) for line in data.splitlines()] if "watch" in path and response.status == 200 else None
     documents = yaml.safe_load(data) if documents is None and data else documents
+    if "says" in step and response.status == step.get("until", response.status):
+        assert step["says"] in documents.get("message", ""), f"{cluster.name}: {step}: {documents}"
     if "saves" in step:
         versions[step["saves"]] = documents["metadata"]["resourceVersion"]
         versions[f"NEXT{step['saves']}"] = documents["metadata"].get("continue", "")

@@ -114,6 +114,14 @@ class BadRequest(Failure):
         super().__init__(400, "BadRequest", message)
 
 
+class InvalidOption(Failure):
+    """A parameter has a value that is not allowed."""
+
+    def __init__(self, name: str, why: str) -> None:
+        super().__init__(422, "Invalid", why)
+        self.status = of_violations("Options", "meta.k8s.io", "", [errors.FieldViolation(name, why)])
+
+
 class NoSuchPath(Failure):
     """No resource has this path."""
 
@@ -137,6 +145,10 @@ def of_error(error: errors.ApiError, kind: str = "") -> Status:
     if error.reason in ("FIELDS_OWNED", "WEBHOOK_FAILED"):
         return status
     facts = error.facts
+    if error.reason == "BAD_REQUEST" and facts.get("field", "").startswith("spec."):
+        return of_violations(kind, "", "", error.violations)
+    if error.reason == "BAD_REQUEST" and facts.get("field") == "metadata.resourceVersion":
+        return Status(500, "", "resourceVersion should not be set on objects to be created")
     if "webhook_name" in facts:
         return _of_denial(error, status.message)
     if "protected" in facts:

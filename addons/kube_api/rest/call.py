@@ -18,7 +18,7 @@ from steersman.streams.duplex import Duplex
 from addons.kube_api.callers import Caller
 from addons.kube_api.encoding import bodies
 from addons.kube_api.encoding.representation import ObjectType, Representation
-from addons.kube_api.encoding.status import BadRequest, Failure, Status
+from addons.kube_api.encoding.status import BadRequest, Failure, InvalidOption, Status
 from addons.kube_api.rest.paths import Target
 
 # As in Kubernetes: twice the largest object.
@@ -137,17 +137,17 @@ class Call:
 
     @property
     def dry_run(self) -> list[str]:
-        """The values of `dryRun`. Raises BadRequest, so that a misspelt one does not write."""
+        """The values of `dryRun`. Raises Failure, so that a misspelt one does not write."""
         values = self.query.getall("dryRun", [])
         if any(value != "All" for value in values):
-            raise BadRequest('the only value of the parameter dryRun is "All"')
+            raise InvalidOption("dryRun", f"{values} is not one of All")
         return values
 
     def write_options(self) -> WriteOptions:
-        """Return the options of a write. Raises BadRequest."""
+        """Return the options of a write. Raises Failure."""
         validation = self.query.get("fieldValidation") or "Warn"
         if validation not in ("Ignore", "Warn", "Strict"):
-            raise BadRequest(f"the parameter fieldValidation must be Ignore, Warn or Strict, not {validation!r}")
+            raise InvalidOption("fieldValidation", f"{validation!r} is not one of Ignore, Warn, Strict")
         program = "".join(filter(str.isprintable, self.request.headers.get("User-Agent", "").partition("/")[0]))
         return WriteOptions(
             field_manager=self.query.get("fieldManager") or program[:MANAGER_CHARACTERS_MAX],
@@ -175,6 +175,8 @@ class Call:
                 f"the object has the namespace {metadata.namespace!r}, but the path has {target.namespace!r}"
             )
         metadata.name, metadata.namespace = target.name or metadata.name, target.namespace
+        if metadata.resource_version == "0":
+            metadata.ClearField("resource_version")
         decoded: M = obj
         return decoded
 

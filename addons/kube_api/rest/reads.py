@@ -13,7 +13,7 @@ from steersman.meta.v1.requests_pb2 import GetRequest, ListRequest
 from addons.kube_api.encoding import wire
 from addons.kube_api.encoding.bodies import JSON
 from addons.kube_api.encoding.representation import TABLE
-from addons.kube_api.encoding.status import BadRequest
+from addons.kube_api.encoding.status import InvalidOption
 from addons.kube_api.rest.call import Call
 
 # Items that are encoded before other requests get their turn.
@@ -52,7 +52,13 @@ async def read_list(call: Call) -> web.StreamResponse:
     """Return a page, or without a limit all objects, even if the apiserver sends them in pages."""
     form, match = call.representation(), call.query.get("resourceVersionMatch", "")
     if match not in ("", "NotOlderThan", "Exact") or (match == "Exact" and not revision(call)):
-        raise BadRequest("resourceVersionMatch must be NotOlderThan, or Exact with a resourceVersion other than 0")
+        raise InvalidOption(
+            "resourceVersionMatch", "must be NotOlderThan, or Exact with a resourceVersion other than 0"
+        )
+    if match and not call.query.get("resourceVersion"):
+        raise InvalidOption("resourceVersionMatch", "needs a resourceVersion")
+    if "sendInitialEvents" in call.query:
+        raise InvalidOption("sendInitialEvents", "is only for watches")
     request = ListRequest(
         **selection(call),
         limit=max(0, call.number("limit") or 0),

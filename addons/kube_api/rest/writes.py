@@ -10,7 +10,7 @@ from google.protobuf.message import Message
 from steersman import errors
 from steersman.authentication.v1 import TokenRequest
 from steersman.autoscaling.v1 import Scale
-from steersman.core.v1 import PodBindRequest, ServiceAccountTokenRequest
+from steersman.core.v1 import Pod, PodBindRequest, ServiceAccountTokenRequest
 from steersman.meta.v1 import requests_pb2 as requests
 from steersman.meta.v1.list_meta_pb2 import ListMeta
 from steersman.meta.v1.options_pb2 import DeleteOptions
@@ -18,7 +18,7 @@ from steersman.policy.v1 import Eviction
 
 from addons.kube_api.encoding import bodies, wire
 from addons.kube_api.encoding.representation import ObjectType, metadata_of
-from addons.kube_api.encoding.status import BadRequest, Failure, Status
+from addons.kube_api.encoding.status import BadRequest, Failure, InvalidOption, Status
 from addons.kube_api.rest import reads
 from addons.kube_api.rest.call import Call
 
@@ -46,6 +46,33 @@ def _write_request(call: Call, obj: Message) -> bytes:
     return wire.field(1, obj.SerializeToString()) + wire.field(2, call.write_options().SerializeToString())
 
 
+async def _write(call: Call, rpc: str, request: Message | bytes) -> bytes:
+    try:
+        return await call.rpc(rpc, request)
+    except errors.Invalid as error:
+        # Kubernetes parses quantities with the body.
+        if any("is not a quantity" in each.description for each in error.violations):
+            raise BadRequest(error.message) from None
+        raise
+
+
+async def _patch(call: Call, request: requests.PatchRequest) -> bytes:
+    try:
+        return await call.rpc("Patch", request)
+    except errors.Invalid as error:
+        if any(
+            each.field in ("metadata.name", "metadata.namespace") and "immutable" in each.description
+            for each in error.violations
+        ):
+            raise BadRequest("the name or namespace of the patched object does not match the path") from None
+        raise
+    except errors.Conflict as error:
+        if error.reason != "CONFLICT" or "its uid is" not in error.message:
+            raise
+        changed = errors.FieldViolation("metadata.uid", "field is immutable")
+        raise errors.Invalid(error.message, reason="INVALID", facts=error.facts, violations=[changed]) from None
+
+
 def _decode(call: Call) -> Message:
     return call.decode_object(call.target.resource.objects.message, call.kind.kind)
 
@@ -61,7 +88,7 @@ async def create(call: Call) -> web.StreamResponse:
         # Kubernetes refuses a resource version only when it stores the object.
         cast(Any, obj).metadata.ClearField("resource_version")
     request = _write_request(call, obj) if call.target.resource.is_stored else obj
-    return call.respond(form, await call.rpc("Create", request), 201)
+    return call.respond(form, await _write(call, "Create", request), 201)
 
 
 async def update(call: Call) -> web.StreamResponse:
@@ -69,7 +96,7 @@ async def update(call: Call) -> web.StreamResponse:
     form, subresource = call.representation(), call.target.subresource
     request = _write_request(call, _decode(call))
     rpc = call.target.resource.subresources[subresource].rpc if subresource else "Update"
-    written = await call.rpc(rpc, request)
+    written = await _write(call, rpc, request)
     return call.respond(form, written, _code_of_write(call))
 
 
@@ -90,23 +117,24 @@ async def update_scale(call: Call) -> web.StreamResponse:
 
 async def patch(call: Call) -> web.StreamResponse:
     """Patch an object or a subresource, or apply a manifest."""
-    target, media_type, options = call.target, call.request.content_type, call.write_options()
+    target, media_type = call.target, call.request.content_type
     form = call.representation(_SCALES if target.subresource == "scale" else None)
-    request = requests.PatchRequest(
-        namespace=target.namespace, name=target.name, subresource=target.subresource, options=options
-    )
+    request = requests.PatchRequest(namespace=target.namespace, name=target.name, subresource=target.subresource)
     accepted = [each for each in (*_PATCHES, APPLY) if each != STRATEGIC or not form.objects.is_custom]
     if media_type not in accepted:
         raise Failure(
             415, "UnsupportedMediaType", f"the patch has the type {media_type}; accepted: {', '.join(accepted)}"
         )
+    request.options.CopyFrom(call.write_options())
     if media_type != APPLY:
+        if "force" in call.query:
+            raise InvalidOption("force", "is only for applies")
         request.type, request.patch = _PATCHES[media_type], call.body
     elif not call.query.get("fieldManager"):
         raise Failure(422, "Invalid", "the parameter fieldManager is required to apply a manifest")
     else:
         request.manifest = orjson.dumps(bodies.document(call.body, may_be_yaml=True))
-    written = await call.rpc("Patch", request)
+    written = await _patch(call, request)
     if target.subresource == "scale":
         # The apiserver returns the scaled object, and its Scale unless that is too large for a trailer.
         scale = call.trailers.get(errors.SCALE_KEY)
@@ -123,6 +151,12 @@ def _delete_options(call: Call) -> DeleteOptions:
     if "orphanDependents" in call.query:
         options.orphan_dependents = call.flag("orphanDependents")
     options.dry_run.extend(call.dry_run)
+    if any(each != "All" for each in options.dry_run):
+        raise InvalidOption("dryRun", f"{options.dry_run} is not one of All")
+    if options.propagation_policy not in ("", "Background", "Foreground", "Orphan"):
+        raise InvalidOption("propagationPolicy", "is not one of Background, Foreground, Orphan")
+    if options.propagation_policy and options.HasField("orphan_dependents"):
+        raise InvalidOption("propagationPolicy", "excludes orphanDependents")
     return options
 
 
@@ -132,7 +166,16 @@ async def delete(call: Call) -> web.StreamResponse:
     request = requests.DeleteRequest(namespace=target.namespace, name=target.name, options=_delete_options(call))
     deleted = await call.rpc("Delete", request)
     metadata = metadata_of(deleted)
-    if metadata.HasField("deletion_timestamp") or kind.qualified_plural in _RETURNED_WHEN_DELETED:
+    if metadata.HasField("deletion_timestamp"):
+        is_cascading = request.options.HasField("orphan_dependents") and not request.options.orphan_dependents
+        return call.respond(form, deleted, 202 if is_cascading else 200)
+    if kind.qualified_plural == "pods":
+        # Kubernetes marks a pod even if it removes it at once.
+        pod = Pod.FromString(deleted)
+        pod.metadata.deletion_timestamp.GetCurrentTime()
+        pod.metadata.deletion_grace_period_seconds = 0
+        deleted = pod.SerializeToString()
+    if kind.qualified_plural in _RETURNED_WHEN_DELETED:
         return call.respond(form, deleted)
     return call.respond(form, Status(200, name=metadata.name, group=kind.group, kind=kind.plural, uid=metadata.uid))
 

@@ -28,6 +28,10 @@ class DefaultTolerationSeconds(AdmissionPlugin):
         pod: Pod = write.obj
         if write.old is None:
             self._add_defaults(pod)
+        elif pod.spec.tolerations != write.old.spec.tolerations:
+            # A manifest replaces the list, and does not know the defaults.
+            lost = {NOT_READY, UNREACHABLE} - {each.key for each in pod.spec.tolerations}
+            pod.spec.tolerations.extend(each for each in write.old.spec.tolerations if each.key in lost)
         if failover.seems_to_have_former_default(pod) and not _has_former_default(write.old):
             pod.metadata.annotations[IMMEDIATE_EVICTION] = "true"
 

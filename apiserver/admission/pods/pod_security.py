@@ -53,9 +53,13 @@ class PodSecurity(AdmissionPlugin):
         if write.old is not None and write.kind.kind == "Pod" and _images(write.obj) == _images(write.old):
             # The running images were admitted. Otherwise a pod could not be bound or deleted once the level is raised.
             return
-        found = {
-            level: pod_security.violations(level, template.metadata, template.spec) for level in set(levels.values())
-        }
+        for mode in levels:
+            if (version := labels.get(f"{PREFIX}{mode}-version", "latest")) != "latest":
+                levels[mode] += f":{version}"
+        found: dict[str, list[str]] = {}
+        for standard in set(levels.values()):
+            level, _, version = standard.partition(":")
+            found[standard] = pod_security.violations(level, template.metadata, template.spec, version)
         enforced = found[levels["enforce"]]
         name = write.obj.metadata.name or write.obj.metadata.generate_name
         if write.kind.kind == "Pod" and enforced:

@@ -73,7 +73,7 @@ class ServiceAccounts(AdmissionPlugin):
             return ServiceAccount.FromString(entry.data)
         try:
             return ServiceAccount.FromString((await self._accounts.get(namespace, name)).value)
-        except errors.ObjectNotFound as error:
+        except (errors.ObjectNotFound, errors.BadRequest) as error:
             if name != DEFAULT:
                 why = f"its service account {name!r} does not exist in namespace {namespace!r}"
                 raise errors.AdmissionDenied("ServiceAccount", "pods", pod_name, why) from error

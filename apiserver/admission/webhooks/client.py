@@ -34,11 +34,12 @@ class WebhookClient:
             WebhookFailure: there is none within the webhook's timeout.
         """
         uid = self._caller.new_uid()
+        version = review.API_VERSION if "v1" in webhook.message.admission_review_versions else review.BETA_VERSION
 
         async def exchange(server: WebhookServer) -> Answer:
             if server.path == METHOD:
                 return await _ask_by_grpc(server, request, uid)
-            return review.decode(await server.post(review.encode(request, uid)), uid)
+            return review.decode(await server.post(review.encode(request, uid, version)), uid, version)
 
         return await self._caller.exchange(webhook.message.client_config, webhook.message.timeout_seconds, exchange)
 

@@ -102,6 +102,11 @@ class WebhookDispatcher:
             return None
         try:
             answer = await self._client.ask(webhook, request)
+        except asyncio.CancelledError:
+            # A leader gives its renewal up before the webhook's timeout. Its next attempt must not wait again.
+            if write.kind.kind == "Lease" and self._must_not_block(webhook, write):
+                self._failed_at[key] = self._clock.monotonic()
+            raise
         except WebhookFailure as error:
             self._failed_at[key] = self._clock.monotonic()
             log.warning("webhook failed", webhook=webhook.name, configuration=webhook.configuration, error=str(error))

@@ -17,6 +17,8 @@ from apiserver.errors import WebhookStatus
 from apiserver.webhooks.caller import InvalidAnswer
 
 API_VERSION = "admission.k8s.io/v1"
+# It has the same fields, and its answers need not repeat type and uid.
+BETA_VERSION = "admission.k8s.io/v1beta1"
 _OPTIONS = {CREATE: "CreateOptions", UPDATE: "UpdateOptions", DELETE: "DeleteOptions"}
 _STREAMS = {"exec": "PodExecOptions", "attach": "PodAttachOptions", "portforward": "PodPortForwardOptions"}
 
@@ -44,7 +46,7 @@ class Answer:
     audit_annotations: Mapping[str, str] = field(default_factory=dict)
 
 
-def encode(request: ReviewedRequest, uid: str) -> bytes:
+def encode(request: ReviewedRequest, uid: str, version: str = API_VERSION) -> bytes:
     """Return the body of the request to a webhook."""
     kind = request.kind
     of_kind = {"group": kind.group, "version": kind.version, "kind": kind.kind}
@@ -73,7 +75,7 @@ def encode(request: ReviewedRequest, uid: str) -> bytes:
         body["subResource"] = body["requestSubResource"] = request.subresource
     if request.operation in _OPTIONS:
         body["options"] = {"apiVersion": "meta.k8s.io/v1", "kind": _OPTIONS[request.operation]}
-    return json.dumps({"apiVersion": API_VERSION, "kind": "AdmissionReview", "request": body}).encode()
+    return json.dumps({"apiVersion": version, "kind": "AdmissionReview", "request": body}).encode()
 
 
 def _options_kind(request: ReviewedRequest) -> str:
@@ -93,7 +95,7 @@ def _object(obj: Message | None, request: ReviewedRequest) -> Any:
     return {"apiVersion": "v1", "kind": _options_kind(request), **data}
 
 
-def decode(body: bytes, uid: str) -> Answer:
+def decode(body: bytes, uid: str, version: str = API_VERSION) -> Answer:
     """Return the answer in the body of a webhook's response.
 
     Raises:
@@ -106,7 +108,9 @@ def decode(body: bytes, uid: str) -> Answer:
     response = review.get("response") if isinstance(review, dict) else None
     if not isinstance(response, dict):
         raise InvalidAnswer("its response is not an AdmissionReview with a response")
-    if (review.get("apiVersion"), review.get("kind")) != (API_VERSION, "AdmissionReview"):
+    if version == BETA_VERSION:
+        response = {**response, "uid": uid, "patchType": "JSONPatch"}
+    elif (review.get("apiVersion"), review.get("kind")) != (API_VERSION, "AdmissionReview"):
         raise InvalidAnswer(
             f"its response is {review.get('apiVersion')} {review.get('kind')}, not {API_VERSION} AdmissionReview"
         )

@@ -46,6 +46,7 @@ _INTEGER_RANGES = {
     FieldDescriptor.CPPTYPE_UINT32: (0, 2**32 - 1),
     FieldDescriptor.CPPTYPE_UINT64: (0, 2**64 - 1),
 }
+_ZEROS = {FieldDescriptor.CPPTYPE_STRING: "", FieldDescriptor.CPPTYPE_BOOL: False}
 _TIMESTAMP = "google.protobuf.Timestamp"
 _STRING_VALUE = "google.protobuf.StringValue"
 _INT_OR_STRING = "steersman.meta.v1.IntOrString"
@@ -302,7 +303,7 @@ class _Decoder:
                 if not isinstance(key, str):
                     self.fail(here, f"expected a string as the key, got {describe(key)}; put it in quotes")
                 elif value_field.message_type is not None:
-                    self.value_message(container.get_or_create(key), item, here)
+                    self.element(container.get_or_create(key), item, here)
                 else:
                     scalar = self.scalar(value_field, "" if item is None else item, here)
                     if scalar is not None:
@@ -316,9 +317,9 @@ class _Decoder:
             for index, item in enumerate(value):
                 here = (*path, index)
                 if field.message_type is not None:
-                    self.value_message(container.add(), item, here)
+                    self.element(container.add(), item, here)
                 else:
-                    scalar = self.scalar(field, item, here)
+                    scalar = self.scalar(field, _ZEROS.get(field.cpp_type, 0) if item is None else item, here)
                     if scalar is not None:
                         container.append(scalar)
             return
@@ -330,6 +331,11 @@ class _Decoder:
         scalar = self.scalar(field, value, path)
         if scalar is not None:
             setattr(target, field.name, scalar)
+
+    def element(self, message: Message, value: object, path: Path) -> None:
+        """Decode an element of a list or map. As in Go, null is the zero value, which templates often produce."""
+        if value is not None or message.DESCRIPTOR.full_name in _JSON:
+            self.value_message(message, value, path)
 
     def value_message(self, message: Any, value: Any, path: Path) -> None:
         name = message.DESCRIPTOR.full_name

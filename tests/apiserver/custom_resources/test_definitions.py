@@ -41,7 +41,7 @@ def nested(levels: int) -> dict[str, Any]:
         (spec(a={**INTEGER, "default": "x"}), "properties[a].default", "does not match its schema"),
         (spec(a={"type": "list"}), "properties[a].type", "is not one of object"),
         (spec(a={"type": "array"}), "properties[a].items", "required for an array"),
-        (spec(a={"typ": "string"}), "properties[a].typ", "unknown; did you mean 'type'?"),
+        (spec(a={"typ": "string"}), "properties[a].type", "required"),
         (spec(a={**STRING, "minLength": "x"}), "properties[a].minLength", "must be a number"),
         (spec(**{"a\nb": STRING}), "properties", "printable characters"),
         (spec(a=None), "properties[a]", "must be a schema"),
@@ -58,7 +58,7 @@ async def test_hostile_schemas_get_clear_errors(api: Api, schema: Any, field: st
 
 async def test_the_errors_of_a_schema_are_limited(api: Api) -> None:
     with pytest.raises(errors.Invalid) as caught:
-        await create(api, definition(version(spec={**spec(), **{f"unknown{number}": 1 for number in range(40_000)}})))
+        await create(api, definition(version(spec=spec(**{f"f{number}": {"unknown": 1} for number in range(20_000)}))))
     assert len(caught.value.violations) <= VIOLATIONS_MAX
 
 
@@ -107,6 +107,11 @@ def _json(data: Any) -> bytes:
     import json
 
     return json.dumps(data).encode()
+
+
+async def test_an_unknown_keyword_is_a_warning(served: Served, api: Api) -> None:
+    await create(api, definition(version(spec={**STRING, "patern": "a"})))
+    assert served.warnings == ["v1.properties[spec].patern: unknown; did you mean 'pattern'?"]
 
 
 async def test_a_deprecated_version_warns(served: Served, api: Api) -> None:

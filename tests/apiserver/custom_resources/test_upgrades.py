@@ -111,6 +111,22 @@ async def test_a_deleted_object_is_whole_in_the_history_after_an_upgrade(api):
     assert spec_of(new.kind.message.FromString(versions.before)) == {"size": 3}
 
 
+async def test_managers_apply_their_own_finalizers_across_an_upgrade(api):
+    old = await create(api, definition(version(spec=of(size=INTEGER))))
+    await old.apply({"metadata": {"name": "a", "finalizers": ["one"]}, "spec": {"size": 1}}, field_manager="one")
+    new = await redefine(api, of(size={"x-kubernetes-int-or-string": True}))
+    obj = await new.apply({"metadata": {"name": "a", "finalizers": ["two"]}}, field_manager="two")
+    assert obj.metadata.finalizers == ["one", "two"]
+
+
+async def test_a_replaced_definition_waits_for_its_objects_until_its_finalizer_is_removed(api):
+    await create(api, definition())
+    await redefine(api, of(a=STRING))
+    name = (await api.customresourcedefinitions.delete(definition().metadata.name)).metadata.name
+    await api.customresourcedefinitions.patch(name, {"metadata": {"finalizers": []}}, type=MERGE_PATCH)
+    assert await api.customresourcedefinitions.list() == []
+
+
 async def test_a_note_cannot_hide_a_value_from_typed_readers(api):
     tabs = await create(api, definition(version(spec=of(a=STRING))))
     obj = custom(tabs, "a", spec={})

@@ -171,7 +171,7 @@ def test_where_the_pods_of_a_suspended_job_run_may_change() -> None:
         ),
         ({"spec/jobTemplate/spec/selector": {"matchLabels": {"a": "b"}}}, ["spec.jobTemplate.spec.selector"]),
         ({"spec/jobTemplate/spec/manualSelector": True}, ["spec.jobTemplate.spec.manualSelector"]),
-        ({"spec/jobTemplate/metadata/labels/a b": "c"}, ["spec.jobTemplate.metadata.labels"]),
+        ({"spec/jobTemplate/metadata/labels/a b": "c"}, []),
     ],
 )
 def test_cron_jobs(changes: Changes, fields: list[str]) -> None:

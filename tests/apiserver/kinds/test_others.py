@@ -147,7 +147,7 @@ UP = "spec/behavior/scaleUp"
         ),
         (
             {"spec/metrics/0/resource/target/type": "Value"},
-            ["spec.metrics[0].resource.target.type", "spec.metrics[0].resource.target.value"],
+            [],
         ),
         (
             {"spec/metrics/0/resource/target/averageValue": "1"},

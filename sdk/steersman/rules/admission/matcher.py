@@ -137,14 +137,6 @@ def exact_kinds(rules: Iterable[NamedRuleWithOperations | RuleWithOperations]) -
     return list(found.values())
 
 
-def has_wildcards(rules: Iterable[NamedRuleWithOperations | RuleWithOperations]) -> bool:
-    """Return whether rules can match kinds that they do not name."""
-    return any(
-        ALL in each.rule.api_groups or ALL in each.rule.api_versions or any(ALL in name for name in each.rule.resources)
-        for _, each in map(_split, rules)
-    )
-
-
 def _selector(message: LabelSelector | None) -> Selector | None:
     """Return the selector of a `LabelSelector`; None: it selects everything."""
     selector = of_message(message) if message is not None else EVERYTHING

@@ -10,7 +10,7 @@ from steersman import kinds
 from steersman.errors import FieldViolation
 from steersman.rules.admission.environments import VARIABLES, environment, object_type
 from steersman.rules.admission.match_conditions import MatchCondition
-from steersman.rules.admission.matcher import Matcher, exact_kinds, has_wildcards
+from steersman.rules.admission.matcher import Matcher, exact_kinds
 from steersman.rules.admission.request import ReviewedRequest
 from steersman.rules.cel.environment import BOOL, Environment, EvaluationError, Expression, ExpressionError, Type
 
@@ -137,11 +137,7 @@ class Reviewer(ABC, Generic[Compiled]):
         return found
 
     def violations(self) -> list[FieldViolation]:
-        """Return the errors of syntax and type.
-
-        Where a policy names one kind, its expressions must fit the type of that kind. Where it matches several, they
-        must fit at least one of them.
-        """
+        """Return the errors that hold for objects of any type. As in Kubernetes, the others are warnings."""
         return self._checked()[0]
 
     def warnings(self) -> list[tuple[str, str]]:
@@ -156,8 +152,6 @@ class Reviewer(ABC, Generic[Compiled]):
             self.compile(compiler)
             return compiler.violations, []
         warnings: list[tuple[str, str]] = []
-        fits_one = has_wildcards(rules)
-        first: list[FieldViolation] = []
         for kind, subresource in named:
             descriptor = object_type(kind, subresource)
             typed = self._compiler(descriptor)
@@ -168,11 +162,9 @@ class Reviewer(ABC, Generic[Compiled]):
                 if plain.violations:
                     # It would fail for each object.
                     return typed.violations, []
-            first = first or typed.violations
-            fits_one = fits_one or not typed.violations
             shown = f"{kind}/{subresource}" if subresource else str(kind)
             warnings += [(each.field, f"{shown}: {each.description}") for each in typed.violations]
-        return ([], warnings) if fits_one else (first, [])
+        return [], warnings
 
     def _compiler(self, descriptor: Descriptor | None, *, is_typed: bool = True) -> Compiler:
         """Return a compiler for a type of objects; None: any type. Objects can be plain data all the same."""

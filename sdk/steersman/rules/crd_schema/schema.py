@@ -157,11 +157,18 @@ def violations(schema: Any, path: str) -> list[FieldViolation]:
     return found
 
 
+def warnings(schema: Schema, path: str) -> list[str]:
+    """Return a warning for each unknown keyword. It has no effect, as in Kubernetes."""
+    checker = _Checker()
+    return [*map(str, islice(checker.check(schema, path, 0), VIOLATIONS_MAX)), *checker.unknown]
+
+
 class _Checker:
     """Walks over a schema. Stops at the limits, so that hostile schemas cost little."""
 
     def __init__(self) -> None:
         self.fields = 0
+        self.unknown: list[str] = []
 
     def check(self, schema: Any, path: str, depth: int, *, in_junctor: bool = False) -> Iterator[FieldViolation]:
         if depth > DEPTH_MAX:
@@ -173,11 +180,9 @@ class _Checker:
         for key in schema:
             if key in _FORBIDDEN:
                 yield FieldViolation(f"{path}.{key}", _FORBIDDEN[key])
-            elif key not in _KNOWN:
+            elif key not in _KNOWN and len(self.unknown) < VIOLATIONS_MAX:
                 close = difflib.get_close_matches(key[:100], _KNOWN, n=1)
-                yield FieldViolation(
-                    f"{path}.{key[:100]}", "unknown" + (f"; did you mean {close[0]!r}?" if close else "")
-                )
+                self.unknown.append(f"{path}.{key[:100]}: unknown" + (f"; did you mean {close[0]!r}?" if close else ""))
         yield from self._check_type(schema, path, in_junctor=in_junctor)
         yield from self._check_limits(schema, path)
         yield from self._check_parts(schema, path, depth, in_junctor=in_junctor)

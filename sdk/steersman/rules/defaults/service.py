@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from steersman.meta.v1.values_pb2 import IntOrString
 
 if TYPE_CHECKING:
-    from steersman.core.v1 import Service
+    from steersman.core.v1 import LoadBalancerStatus, Service
 
 EXTERNAL = ("NodePort", "LoadBalancer")
 
@@ -24,7 +24,7 @@ def service(obj: Service) -> None:
     for port in spec.ports:
         port.protocol = port.protocol or "TCP"
         target = port.target_port
-        if not port.HasField("target_port") or (target.type == 0 and target.int_val == 0):
+        if not (target.str_val if target.type else target.int_val):
             port.target_port.CopyFrom(IntOrString(int_val=port.port))
     if spec.type in EXTERNAL or spec.external_ips:
         spec.external_traffic_policy = spec.external_traffic_policy or "Cluster"
@@ -38,3 +38,10 @@ def service(obj: Service) -> None:
         spec.cluster_ips.append(spec.cluster_ip)
     elif spec.cluster_ips and not spec.cluster_ip:
         spec.cluster_ip = spec.cluster_ips[0]
+
+
+def load_balancer(status: LoadBalancerStatus) -> None:
+    """Set the defaults of a load balancer's status."""
+    for point in status.ingress:
+        if point.ip and not point.HasField("ip_mode"):
+            point.ip_mode = "VIP"

@@ -81,14 +81,14 @@ def _is_version(text: str) -> bool:
     return major == "v1" and minor.isascii() and minor.isdigit()
 
 
-def violations(level: str, metadata: ObjectMeta, spec: PodSpec) -> list[str]:
+def violations(level: str, metadata: ObjectMeta, spec: PodSpec, version: str = "latest") -> list[str]:
     """Return the parts of a pod that a level forbids, by the newest version of the standards."""
     if level not in (BASELINE, RESTRICTED):
         return []
-    found = [each for check in _BASELINE for each in check(metadata, spec)]
-    if level == RESTRICTED:
-        found += [each for check in _RESTRICTED for each in check(metadata, spec)]
-    return found
+    checks = _BASELINE + _RESTRICTED if level == RESTRICTED else _BASELINE
+    if _is_version(version):
+        checks = tuple(check for check in checks if _SINCE.get(check, 0) <= int(version.partition(".")[2]))
+    return [each for check in checks for each in check(metadata, spec)]
 
 
 def _containers(spec: PodSpec) -> Iterator[ContainerLike]:
@@ -265,6 +265,8 @@ _BASELINE: tuple[Check, ...] = (
     _probe_hosts,
 )
 _RESTRICTED: tuple[Check, ...] = (_volume_types, _escalation, _non_root, _user, _seccomp_set, _drop_all)
+# The minor version of Kubernetes that added a check. A namespace that names an earlier one is spared it.
+_SINCE: Mapping[Check, int] = {_escalation: 8, _seccomp_set: 19, _drop_all: 22, _user: 23, _probe_hosts: 34}
 
 
 def template_of(kind: str, obj: Any) -> Any | None:

@@ -17,6 +17,7 @@ from steersman.rules.defaults.admission import webhook_address
 from steersman.rules.validation import names
 from steersman.rules.validation.meta import unchanged
 from steersman.rules.validation.names import violation
+from steersman.rules.validation.webhook_address import is_pem
 from steersman.rules.validation.webhook_address import violations as address_violations
 
 if TYPE_CHECKING:
@@ -184,7 +185,7 @@ def _conversion(conversion: CustomResourceConversion) -> Iterator[FieldViolation
     if conversion.strategy != WEBHOOK:
         if conversion.strategy != "None":
             yield FieldViolation(f"{path}.strategy", f"must be None or {WEBHOOK}")
-        if conversion.HasField("webhook"):
+        if conversion.webhook.HasField("client_config") or conversion.webhook.conversion_review_versions:
             yield FieldViolation(f"{path}.webhook", f"is only for the strategy {WEBHOOK}")
         return
     yield from address_violations(f"{path}.webhook.clientConfig", conversion.webhook.client_config)
@@ -287,6 +288,9 @@ def validate_update(new: CustomResourceDefinition, old: CustomResourceDefinition
     )
     if new.spec.names.plural != old.spec.names.plural or new.spec.names.kind != old.spec.names.kind:
         found += violation("spec.names", "plural and kind are immutable")
+    now, was = (each.spec.conversion.webhook.client_config.ca_bundle for each in (new, old))
+    if now and now != was and is_pem(was) and not is_pem(now):
+        found += violation("spec.conversion.webhook.clientConfig.caBundle", "contains no certificates in PEM")
     present = {version.name for version in new.spec.versions}
     for name in new.status.stored_versions:
         if name not in present:

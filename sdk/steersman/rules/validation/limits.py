@@ -70,6 +70,7 @@ POD_NAMES = frozenset(
         "count/pods",
     }
 )
+_HUGE_PAGES = ("hugepages-", "requests.hugepages-")
 TYPES = ("Container", "Pod", "PersistentVolumeClaim")
 _COUNTED = (
     *("pods", "resourcequotas", "services", "replicationcontrollers", "secrets", "configmaps"),
@@ -78,11 +79,11 @@ _COUNTED = (
 _COUNT = re.compile(r"count/[a-z][-a-z0-9]*(?:\.[a-z0-9][-a-z0-9.]*)?")
 
 
-def _amounts(field: str, amounts: Mapping[str, Quantity]) -> list[FieldViolation]:
+def _amounts(field: str, amounts: Mapping[str, Quantity], *, is_signed: bool = False) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     for name, amount in amounts.items():
         try:
-            if quantity.parse(amount.value) < 0:
+            if quantity.parse(amount.value) < 0 and not is_signed:
                 found += violation(f"{field}[{name}]", f"{amount.value} is negative")
         except quantity.QuantityError as error:
             found += violation(f"{field}[{name}]", str(error))
@@ -99,7 +100,7 @@ def _counts(hard: Mapping[str, Quantity]) -> list[FieldViolation]:
 
 
 def _quota_name(field: str, name: str) -> list[FieldViolation]:
-    if name in QUOTA_NAMES or _COUNT.fullmatch(name):
+    if name in QUOTA_NAMES or name == "storage" or name.startswith(_HUGE_PAGES) or _COUNT.fullmatch(name):
         return []
     if "/" in name:
         return label_key(field, name.removeprefix("requests.").rpartition("storageclass.storage.k8s.io/")[0] or name)
@@ -118,7 +119,11 @@ def resource_quota(obj: ResourceQuota) -> list[FieldViolation]:
     for index, each in enumerate(obj.spec.scope_selector.match_expressions):
         at = f"spec.scopeSelector.matchExpressions[{index}]"
         wanted.append((f"{at}.scopeName", each.scope_name))
-        operators = ("In", "NotIn", "Exists", "DoesNotExist") if each.scope_name == "PriorityClass" else ("Exists",)
+        operators = (
+            ("In", "NotIn", "Exists", "DoesNotExist")
+            if each.scope_name in ("PriorityClass", "VolumeAttributesClass")
+            else ("Exists",)
+        )
         found += one_of(f"{at}.operator", each.operator, operators)
         if (each.operator in ("In", "NotIn")) != bool(each.values):
             found += violation(f"{at}.values", "required for In and NotIn, and for them alone")
@@ -130,7 +135,7 @@ def resource_quota(obj: ResourceQuota) -> list[FieldViolation]:
             found += violation("spec.scopes", f"{' and '.join(sorted(pair))} exclude each other")
     if scopes & set(SCOPES[:6]):
         for name in obj.spec.hard:
-            if name not in POD_NAMES:
+            if name in QUOTA_NAMES - POD_NAMES:
                 found += violation(f"spec.hard[{name}]", f"a quota with scopes counts pods only, not {show(name)}")
     if "BestEffort" in scopes:
         for name in obj.spec.hard:
@@ -156,10 +161,10 @@ def limit_range(obj: LimitRange) -> list[FieldViolation]:
             "default": item.default,
             "max": item.max,
         }
-        wrong = [each for name, part in parts.items() for each in _amounts(f"{at}.{name}", part)]
+        wrong = [each for name, part in parts.items() for each in _amounts(f"{at}.{name}", part, is_signed=True)]
         wrong += _amounts(f"{at}.maxLimitRequestRatio", item.max_limit_request_ratio)
         found += wrong
-        if item.type != "Container" and (item.default or item.default_request):
+        if item.type == "Pod" and (item.default or item.default_request):
             found += violation(f"{at}.default", f"defaults are for containers, not for type {item.type}")
         if item.type == "PersistentVolumeClaim" and not ("storage" in item.min or "storage" in item.max):
             found += violation(f"{at}.max[storage]", "claims are bounded by their storage: min or max is required")

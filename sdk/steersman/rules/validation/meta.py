@@ -20,14 +20,20 @@ if TYPE_CHECKING:
 STATUSES = ("True", "False", "Unknown")
 MESSAGE_CHARACTERS_MAX = 32 * 1024
 _REASON = re.compile(r"(?=.{1,1024}\Z)[A-Za-z](?:[A-Za-z0-9_,:]*[A-Za-z0-9_])?")
-_EXTENSION_GROUPS = ("apiextensions.k8s.io", "apiregistration.k8s.io", "snapshot.storage.k8s.io")
+_PLAIN_KINDS = ("Event", "Lease", "PodDisruptionBudget", "RuntimeClass")
+_PLAIN_GROUPS = (
+    "admissionregistration.k8s.io",
+    "apiextensions.k8s.io",
+    "apiregistration.k8s.io",
+    "snapshot.storage.k8s.io",
+)
 
 Names = Callable[[str], list[FieldViolation]]
 
 
 def allows_plain_finalizers(kind: Kind) -> bool:
-    """Return whether a kind is custom in Kubernetes, or is served by one of its extension servers."""
-    return kind.group in _EXTENSION_GROUPS or not kind.service.startswith("steersman.")
+    """Return whether a kind takes finalizers without a prefix in Kubernetes, as all custom kinds do."""
+    return kind.group in _PLAIN_GROUPS or kind.kind in _PLAIN_KINDS or not kind.service.startswith("steersman.")
 
 
 def validate(

@@ -31,6 +31,11 @@ def show(value: str) -> str:
     return repr(value if len(value) <= 80 else value[:77] + "...")
 
 
+def required(field: str, value: str) -> list[FieldViolation]:
+    """Require any text."""
+    return [] if value else violation(field, "required")
+
+
 def subdomain(field: str, value: str) -> list[FieldViolation]:
     """Require a DNS subdomain (RFC 1123), the form of most names."""
     if len(value) <= SUBDOMAIN_CHARACTERS_MAX and _SUBDOMAIN.fullmatch(value):

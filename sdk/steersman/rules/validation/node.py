@@ -47,6 +47,5 @@ def status(message: NodeStatus) -> list[FieldViolation]:
     for part in ("capacity", "allocatable"):
         for name, amount in getattr(message, part).items():
             here = f"status.{part}[{name}]"
-            found += names.label_key(here, name)
             found += quantities.not_negative(here, amount.value)
     return found

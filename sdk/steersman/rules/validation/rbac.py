@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
 from steersman.rules.selectors import SelectorError, of_message
-from steersman.rules.validation.names import label_1123, show, subdomain, violation
+from steersman.rules.validation.names import show, subdomain, violation
 
 if TYPE_CHECKING:
     from steersman.rbac.v1 import AggregationRule, ClusterRoleBinding, PolicyRule, RoleBinding, Subject
@@ -80,9 +80,7 @@ def _subject(at: str, subject: Subject, *, namespaced: bool) -> list[FieldViolat
             found += subdomain(f"{at}.name", subject.name)
         if subject.api_group:
             found += violation(f"{at}.apiGroup", f"{show(subject.api_group)}: service accounts are of the core group")
-        if subject.namespace:
-            found += label_1123(f"{at}.namespace", subject.namespace)
-        elif not namespaced:
+        if not subject.namespace and not namespaced:
             found += violation(f"{at}.namespace", "required for a service account")
     elif subject.kind in SUBJECT_KINDS:
         if subject.api_group != GROUP:

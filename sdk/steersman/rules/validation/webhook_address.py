@@ -24,18 +24,17 @@ def violations(field: str, config: WebhookClientConfig | ConversionClientConfig)
         found += _url(f"{field}.url", config.url)
     if config.HasField("service"):
         service = config.service
-        found += names.label_1123(f"{field}.service.namespace", service.namespace)
-        found += names.label_1035(f"{field}.service.name", service.name)
+        found += names.required(f"{field}.service.namespace", service.namespace)
+        found += names.required(f"{field}.service.name", service.name)
         found += names.port_number(f"{field}.service.port", service.port)
         if service.path and (not service.path.startswith("/") or "?" in service.path or "#" in service.path):
             found += violation(f"{field}.service.path", f"{names.show(service.path)} is not a path")
-    if config.ca_bundle and not _is_pem(config.ca_bundle):
-        found += violation(f"{field}.caBundle", "contains no certificates in PEM")
     return found
 
 
-def _is_pem(data: bytes) -> bool:
-    if not data.isascii():
+def is_pem(data: bytes) -> bool:
+    """Return whether a `caBundle` has certificates. Charts ship a placeholder, which an injector replaces."""
+    if not data or not data.isascii():
         return False
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=data.decode())

@@ -47,8 +47,6 @@ def validating_policy(obj: ValidatingAdmissionPolicy) -> list[FieldViolation]:
             found += one_of(f"{here}.reason", each.reason, REASONS)
         if "\n" in each.message.strip():
             found += violation(f"{here}.message", "must be one line")
-        if "\n" in each.expression.strip() and not each.message:
-            found += violation(f"{here}.message", "required, because the expression has several lines")
     if len(spec.audit_annotations) > ANNOTATIONS_MAX:
         found += violation("spec.auditAnnotations", f"{len(spec.audit_annotations)}, at most {ANNOTATIONS_MAX}")
     seen: set[str] = set()
@@ -149,8 +147,6 @@ def _parameters(field: str, reference: ParamRef) -> list[FieldViolation]:
         found += violation(field, "either name or selector is required")
     if reference.name:
         found += names.path_segment(f"{field}.name", reference.name)
-    if reference.namespace:
-        found += names.label_1123(f"{field}.namespace", reference.namespace)
     found += meta.selector(f"{field}.selector", reference.selector)
     found += one_of(f"{field}.parameterNotFoundAction", reference.parameter_not_found_action, NOT_FOUND_ACTIONS)
     return found

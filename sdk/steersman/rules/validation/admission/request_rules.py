@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -20,7 +19,6 @@ FAILURE_POLICIES = ("Fail", "Ignore")
 MATCH_POLICIES = ("Exact", "Equivalent")
 REINVOCATION_POLICIES = ("Never", "IfNeeded")
 CONDITIONS_MAX = 64
-_RESOURCE = re.compile(r"(\*|[a-z0-9-]+)(/(\*|[a-zA-Z0-9-]+))?")
 
 
 def match_resources(field: str, message: MatchResources, *, is_required: bool) -> list[FieldViolation]:
@@ -61,9 +59,7 @@ def rule(field: str, each: RuleWithOperations) -> list[FieldViolation]:
         if not version:
             found += violation(f"{field}.apiVersions[{index}]", "required")
     for index, resource in enumerate(each.rule.resources):
-        if not _RESOURCE.fullmatch(resource):
-            text = f"{names.show(resource)} is not a resource such as pods, pods/exec, pods/* or */*"
-            found += violation(f"{field}.resources[{index}]", text)
+        found += names.required(f"{field}.resources[{index}]", resource)
     if each.rule.scope:
         found += one_of(f"{field}.scope", each.rule.scope, SCOPES)
     return found

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     )
 
 SIDE_EFFECTS = ("None", "NoneOnDryRun")
-VERSION = "v1"
+VERSIONS = ("v1", "v1beta1")
 TIMEOUT_S_MAX = 30
 
 
@@ -65,8 +65,8 @@ def _webhook(field: str, each: MutatingWebhook | ValidatingWebhook) -> list[Fiel
     found += meta.selector(f"{field}.objectSelector", each.object_selector)
     if not 1 <= each.timeout_seconds <= TIMEOUT_S_MAX:
         found += violation(f"{field}.timeoutSeconds", f"{each.timeout_seconds}: must be from 1 to {TIMEOUT_S_MAX}")
-    if VERSION not in each.admission_review_versions:
-        found += violation(f"{field}.admissionReviewVersions", f"must include {VERSION}")
+    if set(VERSIONS).isdisjoint(each.admission_review_versions):
+        found += violation(f"{field}.admissionReviewVersions", "must include " + " or ".join(VERSIONS))
     if hasattr(each, "reinvocation_policy"):
         found += one_of(f"{field}.reinvocationPolicy", each.reinvocation_policy, REINVOCATION_POLICIES)
     return found + conditions(f"{field}.matchConditions", each.match_conditions)

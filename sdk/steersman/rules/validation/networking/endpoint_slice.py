@@ -50,7 +50,7 @@ def endpoint_slice(obj: EndpointSlice) -> list[FieldViolation]:
             found += names.label_key(f"ports[{index}].appProtocol", port.app_protocol)
         found += one_of(f"ports[{index}].protocol", port.protocol, ("TCP", "UDP", "SCTP"))
         if port.HasField("port"):
-            found += names.port_number(f"ports[{index}].port", port.port)
+            found += names.port_number(f"ports[{index}].port", port.port, lowest=0)
     return found
 
 

@@ -165,7 +165,7 @@ def validate_update(new: Service, old: Service) -> list[FieldViolation]:
     found: list[FieldViolation] = []
     if kept and was and is_ != was:
         found += violation("spec.clusterIP", f"may not change from {was}")
-    if kept:
+    if kept and was != "None":
         found += _family_changes(new.spec, old.spec)
     if old.spec.type == new.spec.type == "LoadBalancer" and (
         old.spec.load_balancer_class != new.spec.load_balancer_class

@@ -124,7 +124,7 @@ def _ports(field: str, ports: Sequence[ContainerPort], host_ports: HostPorts) ->
             seen.add(port.name)
         found += names.port_number(f"{here}.containerPort", port.container_port)
         found += one_of(f"{here}.protocol", port.protocol, ("TCP", "UDP", "SCTP"))
-        if port.host_ip:
+        if port.host_ip and port.host_port:
             # The address becomes part of an iptables rule on the node.
             found += address(f"{here}.hostIP", port.host_ip)
         if port.host_port:

@@ -90,7 +90,7 @@ def _profile(field: str, profile: SeccompProfile) -> list[FieldViolation]:
         found += violation(
             here, f"{show(path)} has leading or trailing white space, or more than {PATH_BYTES_MAX} bytes"
         )
-    elif not is_local_path(path):
+    elif field.endswith("seccompProfile") and not is_local_path(path):
         found += violation(here, f"{show(path)} is not a relative path without '..'")
     return found
 

@@ -48,7 +48,7 @@ def access_modes(field: str, modes: Sequence[str]) -> list[FieldViolation]:
     found = [] if modes else violation(field, f"required: at least one of {', '.join(ACCESS_MODES)}")
     for index, mode in enumerate(modes):
         found += one_of(f"{field}[{index}]", mode, ACCESS_MODES)
-    if ALONE in modes and len(modes) > 1:
+    if ALONE in modes and len(set(modes)) > 1:
         found += violation(field, f"{ALONE} may not be used together with others")
     return found
 

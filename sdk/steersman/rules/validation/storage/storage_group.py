@@ -187,7 +187,7 @@ def storage_capacity(obj: CSIStorageCapacity) -> list[FieldViolation]:
             continue
         text = getattr(obj, name).value
         try:
-            if quantity.parse(text) < 0:
+            if quantity.parse(text) < 0 and name == "capacity":
                 found += violation(shown, f"{text} is negative")
         except ValueError as error:
             found += violation(shown, str(error))
@@ -201,7 +201,7 @@ def storage_capacity_update(new: CSIStorageCapacity, old: CSIStorageCapacity) ->
 
 def attributes_class(obj: VolumeAttributesClass) -> list[FieldViolation]:
     """Return the violations in a VolumeAttributesClass."""
-    found = volume.driver("driverName", obj.driver_name) + _parameters(obj.parameters)
+    found = names.required("driverName", obj.driver_name) + _parameters(obj.parameters)
     return found if obj.parameters else found + violation("parameters", "required: at least one")
 
 

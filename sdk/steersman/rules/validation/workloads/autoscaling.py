@@ -89,19 +89,16 @@ def _metric(field: str, metric: MetricSpec) -> list[FieldViolation]:
 
 
 def _target(field: str, target: MetricTarget, targets: tuple[str, ...]) -> list[FieldViolation]:
-    found = one_of(f"{field}.type", target.type, targets)
-    given = [kind for kind, name in _TARGETS.items() if target.HasField(name)]
-    for kind in given:
-        name = _TARGETS[kind]
-        here = f"{field}.{target.DESCRIPTOR.fields_by_name[name].json_name}"
-        found += _figure(here, getattr(target, name))
-        if kind not in targets:
-            found += violation(here, f"makes no sense here: the target is one of {', '.join(targets)}")
-    wanted = _TARGETS.get(target.type)
-    if wanted is not None and not target.HasField(wanted):
-        here = f"{field}.{target.DESCRIPTOR.fields_by_name[wanted].json_name}"
-        found += violation(here, f"required if the type is {target.type}")
-    if len(given) > 1:
+    """Check a target. As in Kubernetes, its figure decides, and its type need not match."""
+    found = one_of(f"{field}.type", target.type, tuple(_TARGETS))
+    shown = {kind: target.DESCRIPTOR.fields_by_name[name].json_name for kind, name in _TARGETS.items()}
+    for kind, name in _TARGETS.items():
+        if target.HasField(name):
+            found += _figure(f"{field}.{shown[kind]}", getattr(target, name))
+    given = [kind for kind in targets if target.HasField(_TARGETS[kind])]
+    if not given:
+        found += violation(f"{field}.{shown[target.type if target.type in targets else targets[0]]}", "required")
+    if len(given) > 1 and not field.endswith(".object.target"):
         found += violation(field, f"needs exactly one figure, {len(given)} are given")
     return found
 
