@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import sys
@@ -33,6 +34,12 @@ def pytest_sessionstart(session):
         from tests.support import leftovers
 
         leftovers.remove_all()
+
+
+def pytest_collection_finish():
+    # Modules and collected tests live until the end, and every full collection would visit them again.
+    gc.collect()
+    gc.freeze()
 
 
 def pytest_runtest_setup():

@@ -80,8 +80,13 @@ def build():
         "GOENV": "off",
         "CGO_ENABLED": "0",
     }
+    major, minor, _ = VERSION.split(".")
+    stamps = {"gitMajor": major, "gitMinor": minor, "gitVersion": f"v{VERSION}"}
+    version = " ".join(
+        f"-X k8s.io/kubernetes/vendor/k8s.io/component-base/version.{key}={value}" for key, value in stamps.items()
+    )
     # Unoptimised code compiles faster.
-    quick = ("-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
+    quick = ("-gcflags=all=-N -l -dwarf=false", f"-ldflags=-s -w {version}")
     for name, verb, package in (
         ("e2e.test", ("test", "-vet=off", "-c"), "./test/e2e"),
         ("kubectl", ("build",), "./cmd/kubectl"),
