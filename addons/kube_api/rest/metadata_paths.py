@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import grpc
 import orjson
+import steersman
 from aiohttp import web
 from steersman import errors
 from steersman._client.versions import KUBERNETES
@@ -24,7 +25,8 @@ _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 VERSION = {
     **dict(zip(("major", "minor"), KUBERNETES.split(".")[:2], strict=True)),
     "gitVersion": f"v{KUBERNETES}+steersman",
-    **dict.fromkeys(("gitCommit", "gitTreeState", "buildDate", "goVersion"), ""),
+    "gitCommit": steersman.__version__.partition("+g")[2].partition(".")[0],
+    **dict.fromkeys(("gitTreeState", "buildDate", "goVersion"), ""),
     "compiler": "python",
     "platform": f"linux/{_ARCHITECTURES.get(platform.machine(), platform.machine())}",
 }
