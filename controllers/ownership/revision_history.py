@@ -81,6 +81,9 @@ class RevisionHistory(Generic[O]):
             revisions: result of `read`.
             in_use: names or hashes of revisions that pods use.
         """
+        if owner.spec.revision_history_limit < 0:
+            # A StatefulSet keeps all.
+            return
         # The current revision is not part of the history.
         excess = surplus(revisions[:-1], in_use, owner.spec.revision_history_limit)
         await self._revisions.delete(owner, excess)

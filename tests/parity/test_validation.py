@@ -50,6 +50,7 @@ UNUSUAL = (
     "pod {main: {securityContext: {appArmorProfile: {type: Localhost, localhostProfile: /usr/bin/a}}}}",
     "service {spec: {ports: [{port: 80, targetPort: ''}]}}",
     "hpa {spec: {metrics: [{type: Resource, resource: {name: cpu, target: {type: Utilization, averageValue: 1}}}]}}",
+    "statefulset {spec: {revisionHistoryLimit: -1}}",
     "quota {spec: {hard: {hugepages-2Mi: 1Gi}}}",
     "quota {spec: {scopes: [NotTerminating], hard: {requests.shop.example/gpu: 1}}}",
     "quota {spec: {scopeSelector: {matchExpressions: [{scopeName: VolumeAttributesClass,"

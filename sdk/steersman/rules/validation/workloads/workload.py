@@ -154,7 +154,6 @@ def stateful_set(obj: StatefulSet) -> list[FieldViolation]:
     found = not_negative("spec.replicas", spec.replicas)
     found += selector_and_template(spec, claims=[each.metadata.name for each in spec.volume_claim_templates])
     found += not_negative("spec.minReadySeconds", spec.min_ready_seconds)
-    found += not_negative("spec.revisionHistoryLimit", spec.revision_history_limit)
     found += one_of("spec.podManagementPolicy", spec.pod_management_policy, ("OrderedReady", "Parallel"))
     found += not_negative("spec.ordinals.start", spec.ordinals.start)
     if spec.service_name:
