@@ -65,7 +65,7 @@ def _load(history: bytes) -> Descriptor:
         # In proto2, every field knows whether it is set.
         file = FileDescriptorProto(name=f"{package}.proto", package=package, dependency=imports, message_type=[root])
         pool.AddSerializedFile(file.SerializeToString())
-    return cast(Descriptor, pool.FindMessageTypeByName(f"{package}.{field_history.ROOT}"))
+    return pool.FindMessageTypeByName(f"{package}.{field_history.ROOT}")
 
 
 class _Moves:

@@ -95,7 +95,8 @@ class WebhookDispatcher:
             if not webhook.applies(request, decider(self._authorizer, write.user)):
                 return None
         except ConditionError as error:
-            return self._without_answer(webhook, write, request.name, str(error))
+            self._without_answer(webhook, write, request.name, str(error))
+            return None
         key = str(webhook)
         rests_until = self._failed_at.get(key, -REST_S) + REST_S
         if self._clock.monotonic() < rests_until and self._must_not_block(webhook, write):
@@ -110,7 +111,8 @@ class WebhookDispatcher:
         except WebhookFailure as error:
             self._failed_at[key] = self._clock.monotonic()
             log.warning("webhook failed", webhook=webhook.name, configuration=webhook.configuration, error=str(error))
-            return self._without_answer(webhook, write, request.name, str(error))
+            self._without_answer(webhook, write, request.name, str(error))
+            return None
         self._failed_at.pop(key, None)
         write.warnings += answer.warnings
         for name, text in answer.audit_annotations.items():

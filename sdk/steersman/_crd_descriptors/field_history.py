@@ -62,7 +62,8 @@ def _union(name: str, known: DescriptorProto, messages: Sequence[DescriptorProto
                 type_name=type_name,
             )
             if held is not field:
-                entry = DescriptorProto(name=f"F{number}Entry", options={"map_entry": True})
+                entry = DescriptorProto(name=f"F{number}Entry")
+                entry.options.map_entry = True
                 entry.field.add(name="key", number=1, label=_F.LABEL_OPTIONAL, type=_F.TYPE_STRING)
                 entry.field.add(name="value", number=2, label=_F.LABEL_OPTIONAL, type=held.type, type_name=type_name)
                 copy.type_name = entry.name
