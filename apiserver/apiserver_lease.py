@@ -9,6 +9,7 @@ import asyncio
 from collections import Counter
 from contextlib import suppress
 
+import steersman
 import structlog
 from steersman._base.running_time import RunningClock, boot_time
 from steersman.clock import Clock, to_timestamp
@@ -40,6 +41,14 @@ FORGET_LOST_S = 600.0
 RETRY_S = 0.5
 # An apiserver whose lease was not renewed for this long has failed.
 FAILED_S = 30.0
+# Apiservers up to fcdb04bd do not write this annotation.
+VERSION = "steersman.io/version"
+
+
+def unversioned_apiservers(leases: Registry) -> list[str]:
+    """Return the addresses of the running apiservers of fcdb04bd and earlier."""
+    found = (Lease.FromString(entry.data) for _, entry in leases.cache.select(_LEASES))
+    return sorted({lease.spec.holder_identity for lease in found if VERSION not in lease.metadata.annotations})
 
 
 def _is_of_apiserver(lease: CacheEntry) -> bool:
@@ -189,6 +198,7 @@ class ApiserverLease:
             lease = Lease()
             lease.metadata.name, lease.metadata.namespace = self._name, heartbeats.NAMESPACE
             lease.metadata.labels[heartbeats.IDENTITY_LABEL] = heartbeats.IDENTITY
+            lease.metadata.annotations[VERSION] = steersman.__version__
             lease.spec.holder_identity = self._address or self._name
             lease.spec.lease_duration_seconds = int(self._expire_s)
             await self._leases.create(_USER, await renewed(lease), _OPTIONS)

@@ -45,7 +45,7 @@ class Migration:
 
         Raises:
             DecodeError: the bytes are not an object.
-            ValueError: a field that holds JSON holds something else.
+            ValueError: a field that holds JSON holds something else, or a client overwrites values unseen.
         """
         if not self.is_needed:
             return data
@@ -101,8 +101,12 @@ class _Moves:
         for name, value in self._take(message).items():
             is_changed = True
             if (target := self._targets.get(name)) is not None:
-                if not overwrites and codec.encode_field(message, target) is not exact_values.ABSENT:
+                current = codec.encode_field(message, target)
+                if not overwrites and current is not exact_values.ABSENT:
                     continue
+                if isinstance(current, list | dict) and current and current != value:
+                    # The client took the field for empty, and may have meant to add to it.
+                    raise ValueError(f"{name} has values that this client cannot see; generate the client again")
                 _clear(message, target)
             message.MergeFromString(only_field(self._current, name, value).SerializeToString())
         return is_changed

@@ -96,7 +96,7 @@ class CustomStrategy(Strategy):
             try:
                 obj.ParseFromString(migration.apply(obj.SerializeToString(), overwrites=True))
             except (DecodeError, ValueError, RecursionError) as error:
-                raise errors.BadRequest("object", f"a field of an earlier schema cannot be read: {error}") from None
+                raise errors.BadRequest("object", f"a field of an earlier schema cannot be used: {error}") from None
 
     def _completed(self, stored: bytes) -> bytes:
         """Return a stored object with the defaults that the schema has got since."""

@@ -5,9 +5,11 @@ from itertools import product
 import pytest
 from steer.undo import history_client
 from steersman import errors
+from steersman.coordination.v1 import Lease
 from steersman.history.v1.history_pb2 import GetVersionsRequest, GetVersionsResponse, ListChangesRequest
 from steersman.messages import codec, exact_values
 from steersman.meta.v1.requests_pb2 import MERGE_PATCH
+from steersman.rules.nodes import heartbeats
 
 from tests.apiserver.custom_resources.definitions import client_of, create, custom, definition, version
 
@@ -79,6 +81,29 @@ async def test_a_client_of_the_earlier_schema_reads_unchanged_fields_and_loses_n
     obj.spec.size = 4
     await old.update(obj)
     assert (await new.get("a")).spec.size == 4
+
+
+async def test_a_client_of_the_earlier_schema_cannot_replace_a_list_that_it_does_not_see(api):
+    old = await create(api, definition(version(spec=of(sizes={"type": "array", "items": INTEGER}))))
+    await old.create(custom(old, "a", spec={"sizes": [1, 2]}))
+    await redefine(api, of(sizes={"type": "array", "items": {"type": "number"}}))
+    obj = await old.get("a")
+    obj.spec.sizes.append(3)
+    with pytest.raises(errors.Invalid, match="generate the client again"):
+        await old.update(obj)
+
+
+async def test_no_type_changes_while_an_apiserver_of_an_earlier_release_runs(api):
+    labels = {heartbeats.IDENTITY_LABEL: heartbeats.IDENTITY}
+    metadata = {"name": "apiserver-old", "namespace": heartbeats.NAMESPACE, "labels": labels}
+    await api.leases.create(Lease(metadata=metadata, spec={"holder_identity": "192.0.2.9"}))
+    await api.leases.list()
+    made = await api.customresourcedefinitions.create(definition(version(spec=of(size=INTEGER))))
+    assert made.metadata.finalizers
+    await redefine(api, of(size=INTEGER, added=STRING))
+    for changed in (STRING, {**INTEGER, "format": "int32"}):
+        with pytest.raises(errors.FailedPrecondition, match=r"v1\.spec\.size .* 192\.0\.2\.9"):
+            await redefine(api, of(size=changed))
 
 
 async def test_values_survive_a_free_spec_and_the_removal_of_their_field(api):
