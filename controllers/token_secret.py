@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import urlsafe_b64decode
 from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
@@ -29,6 +30,15 @@ def _accounts_of(secret: Secret) -> list[str]:
 
 def _is_token(_old: Secret | None, new: Secret | None) -> bool:
     return new is not None and new.type == TYPE
+
+
+def _has_foreign_token(secret: Secret) -> bool:
+    """Return whether a Secret has a token that was not issued for it. It may be the only key to another cluster."""
+    token = secret.data.get("token", b"")
+    try:
+        return secret.metadata.uid.encode() not in urlsafe_b64decode(token.split(b".")[1] + b"==")
+    except (IndexError, ValueError):
+        return bool(token)
 
 
 class TokenSecretController:
@@ -59,7 +69,9 @@ class TokenSecretController:
         uid = await self._account_uid(key.namespace, name)
         # A Secret or account that was deleted meanwhile needs nothing, or enqueues the key again.
         with suppress(errors.NotFound):
-            if secret.metadata.annotations.get(ACCOUNT_UID, "") not in ("", uid):
+            if _has_foreign_token(secret):
+                await self._review(secret)
+            elif secret.metadata.annotations.get(ACCOUNT_UID, "") not in ("", uid):
                 await self._api.secrets.delete(secret, resource_version=secret.metadata.resource_version)
             elif uid:
                 await self._review(secret)

@@ -6,7 +6,7 @@ from steersman.authentication.v1 import TokenReview
 from steersman.core.v1 import Secret, ServiceAccount
 from steersman.messages import codec
 from steersman.rules.recreation.fields import Origin, creatable
-from steersman.rules.token_secrets import ACCOUNT_NAME, TYPE
+from steersman.rules.token_secrets import ACCOUNT_NAME, ACCOUNT_UID, TYPE
 
 from tests.support.eventually import eventually
 
@@ -57,6 +57,15 @@ async def test_a_secret_goes_with_its_account_and_is_restored_with_a_new_token(a
         await api.secrets.wait("robot", lambda secret: secret is None, timeout_s=30)
         await api.secrets.create(codec.decode_object(creatable(codec.encode_object(saved), origin)))
         assert await is_valid(api, await filled(api)) and not await is_valid(api, saved)
+
+
+async def test_a_secret_from_another_cluster_stays_as_it_is(api):
+    metadata = {"name": "remote", "annotations": {ACCOUNT_NAME: "robot", ACCOUNT_UID: "of-another-cluster"}}
+    made = await api.secrets.create(
+        Secret(metadata=metadata, type=TYPE, data={"token": b"a.bb.c", "ca.crt": b"theirs"})
+    )
+    await warned(api, "InvalidToken")
+    assert await api.secrets.get("remote") == made
 
 
 async def test_the_ingress_cannot_order_a_token(served):
