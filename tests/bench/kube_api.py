@@ -126,7 +126,6 @@ async def measure(folder):
         addon = ours.processes[-1]
         await ours.send("GET", PODS, JSON)
         figures = [Figure("memory of the idle addon", pss_mb(addon), "MB", "<= 70")]
-        # A user may have 250 streams.
         watches = [await sessions[index % len(sessions)].get(f"{PODS}?watch=1") for index in range(WATCHES)]
         figures.append(Figure(f"with {WATCHES} watches", pss_mb(addon), "MB", "<= 100"))
         for watch in watches:

@@ -31,6 +31,12 @@ _TYPE_FIELDS = {
     "apiVersion": {**_STRING, "description": "APIVersion defines the group and version of the object's kind."},
     "kind": {**_STRING, "description": "The kind of the object."},
 }
+_KEYWORDS: dict[str, tuple[type, ...]] = {
+    **dict.fromkeys(("description", "title", "format", "pattern", "type"), (str,)),
+    **dict.fromkeys(("enum", "required"), (list,)),
+    **dict.fromkeys(("items", "properties", "externalDocs"), (dict,)),
+    "additionalProperties": (bool, dict),
+}
 _MACHINERY = "io.k8s.apimachinery.pkg"
 _PACKAGES = {
     "meta": f"{_MACHINERY}.apis",
@@ -69,7 +75,7 @@ def add(resource: Resource, schemas: Document) -> None:
     if isinstance(kind, CustomKind):
         name = ".".join((*reversed(kind.group.split(".")), kind.version, kind.kind))
         schemas[name] = orjson.loads(kind.version_spec.schema.open_api_v3_schema.raw)
-        _complete_embedded(schemas[name], schemas)
+        _normalise(schemas[name], schemas)
     else:
         name = _add_message(cast(Descriptor, resource.objects.message.DESCRIPTOR), schemas)
     _add_object_fields(schemas[name], schemas)
@@ -89,11 +95,14 @@ def _add_object_fields(schema: Document, schemas: Document) -> None:
     schema["properties"] = {**(schema.get("properties") or {}), **_TYPE_FIELDS, "metadata": metadata}
 
 
-def _complete_embedded(schema: Document, schemas: Document) -> None:
-    """Give the objects inside a custom resource the fields that their schemas need not name."""
+def _normalise(schema: Document, schemas: Document) -> None:
+    """Drop keywords of the wrong type, which would spoil a whole document, and complete embedded objects."""
+    for name, expected in _KEYWORDS.items():
+        if not isinstance(schema.get(name), expected):
+            schema.pop(name, None)
     for inner in (*(schema.get("properties") or {}).values(), schema.get("items"), schema.get("additionalProperties")):
         if isinstance(inner, dict):
-            _complete_embedded(inner, schemas)
+            _normalise(inner, schemas)
     if schema.get("x-kubernetes-embedded-resource"):
         _add_object_fields(schema, schemas)
 

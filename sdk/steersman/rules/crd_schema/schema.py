@@ -215,7 +215,7 @@ class _Checker:
             yield FieldViolation(f"{path}.enum", "must be a list of values")
 
     def _check_parts(self, schema: Schema, path: str, depth: int, *, in_junctor: bool) -> Iterator[FieldViolation]:
-        properties = schema.get("properties") or {}
+        properties = schema["properties"] if schema.get("properties") is not None else {}
         if not isinstance(properties, Mapping):
             yield FieldViolation(f"{path}.properties", "must be a mapping from names to schemas")
             properties = {}
