@@ -53,7 +53,8 @@ async def save(api: Api, namespaces: Sequence[str], file: IO[bytes]) -> tuple[Ob
         try:
             found = [each for place in places for each in await api.resource(kind).list(namespace=place)]
         except errors.ApiError as error:
-            if kind in kinds.built_in():
+            # During an upgrade, an older apiserver may lack a kind.
+            if kind in kinds.built_in() and not isinstance(error, errors.Unsupported):
                 raise StepFailed(f"cannot list {kind.qualified_plural}: {error.message}") from error
             omissions.append(_omission(kind.qualified_plural, ItemPhase.FAILED, f"not saved: {error.message}"))
             continue

@@ -93,5 +93,8 @@ async def _dump(api: Api, namespace: str, fmt: str) -> None:
         except errors.Forbidden:
             click.echo(f"skipped {kind.plural}: not allowed to list them", err=True)
             continue
+        except errors.Unsupported:
+            # The cluster's release lacks this kind.
+            continue
         data += [printers.to_data(obj) for obj in found]
     printers.write(printers.format_data(printers.to_list(data), fmt))

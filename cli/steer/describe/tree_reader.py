@@ -82,3 +82,6 @@ async def _list(api: Api, kind: kinds.Kind, namespace: str, unseen: list[str]) -
     except errors.Forbidden:
         unseen.append(f"{kind.plural}: not allowed to list them")
         return []
+    except errors.Unsupported:
+        # The cluster's release lacks this kind.
+        return []
