@@ -83,7 +83,7 @@ def check_write(user: User, verb: str, resource: str, obj: Any, old: Any | None)
 
 
 def _desired(claim: PersistentVolumeClaim) -> tuple[object, ...]:
-    return claim.spec, claim.metadata.labels, claim.metadata.annotations
+    return claim.spec, claim.metadata.labels, claim.metadata.annotations, claim.metadata.finalizers
 
 
 def _forbidden_node_change(obj: Node, old: Node | None) -> str:
