@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 ESTABLISH_S = 60.0
 # For all webhooks together. Their images may have to be pulled.
 WEBHOOKS_S = 180.0
+# For all operators together, to adopt their claims.
+ADOPTION_S = 60.0
 
 
 @dataclass
@@ -112,12 +114,33 @@ class Recreator:
                 elif is_unfinished:
                     await self._finish(each)
             self._on_done(each)
+        operated = {
+            each.uid for each in objects if each.is_created and is_custom(each.saved) and each.saved.get("status")
+        }
+        await self._wait_for_adoption(without_owners, operated)
         for each in without_owners:
             # An object whose owner was refused is finished by the run that creates the owner.
             if missing := [owner for owner in owners_of(each.saved) if owner["uid"] in absent]:
                 each.problems.append(f"it lacks its owner {missing[0]['kind']} {missing[0]['name']}")
             else:
                 await self._finish(each)
+
+    async def _wait_for_adoption(self, objects: Sequence[Recreation], operated: Collection[str]) -> None:
+        """Give operators time to adopt the claims of the custom resources with these UIDs, which lost their status.
+
+        CloudNativePG recognizes a restored database only by claims without an owner.
+        """
+        with suppress(TimeoutError, errors.ApiError):
+            async with asyncio.timeout(ADOPTION_S):
+                for each in objects:
+                    if fields.has_data(each.saved) and any(it["uid"] in operated for it in owners_of(each.saved)):
+                        namespace, name = place_of(each.wanted)
+                        await self._api.persistentvolumeclaims.wait(
+                            name,
+                            lambda found: found is None or bool(found.metadata.owner_references),
+                            namespace=namespace,
+                            timeout_s=ADOPTION_S,
+                        )
 
     def _client(self, manifest: Manifest) -> ResourceClient[Any]:
         kind = self._kinds.get((manifest["apiVersion"], manifest["kind"]))

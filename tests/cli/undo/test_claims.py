@@ -100,6 +100,37 @@ def test_an_object_comes_back_only_after_its_claim(accident):
     testing.run_virtual(main())
 
 
+@pytest.mark.parametrize("adopts", [True, False])
+def test_an_operator_finds_its_claim_without_an_owner_at_first(adopts):
+    async def main():
+        async with control_plane() as plane:
+            api = plane.api
+            for each in (manifest("Namespace", "shop"), yaml.safe_load(TILLS), volume("data")):
+                await apply(api, each)
+            store = await apply(api, manifest("Till", "store", "status: {sum: 1}"))
+            await apply(
+                api, manifest("PersistentVolumeClaim", "data", f"spec: {{{CLAIM}}}", ownerReferences=owner(store))
+            )
+            await delete_store(api)
+            undoing = asyncio.create_task(undo(api, *STORE))
+            await settle()
+            store = await api.resource("tills").get("store", namespace="shop")
+            claim = await api.persistentvolumeclaims.get("data", namespace="shop")
+            assert not claim.metadata.owner_references
+            if adopts:
+                claim.metadata.owner_references.add(
+                    api_version="example.com/v1", kind="Till", name="store", uid=store.metadata.uid
+                )
+                await api.persistentvolumeclaims.update(claim)
+            await settle()
+            assert undoing.done() == adopts
+            assert await undoing == {}
+            claim = await api.persistentvolumeclaims.get("data", namespace="shop")
+            assert [each.uid for each in claim.metadata.owner_references] == [store.metadata.uid]
+
+    testing.run_virtual(main())
+
+
 def test_a_snapshot_that_cannot_come_back_is_a_difference():
     async def main():
         async with control_plane() as plane:
