@@ -59,9 +59,9 @@ class PageHandlers:
         address = address_of(nodes[0])
         if not address:
             raise errors.NodeUnreachable(name, "it has not reported the address of its agent")
-        get = self._node_channel(name, address).unary_unary(_GET)
+        channel = self._node_channel(name, address)
         try:
-            return Page.FromString(await get(request.SerializeToString(), timeout=NODE_TIMEOUT_S))
+            return Page.FromString(await channel.unary_unary(_GET)(request.SerializeToString(), timeout=NODE_TIMEOUT_S))
         except grpc.aio.AioRpcError as error:
             if error.code() is grpc.StatusCode.NOT_FOUND:
                 raise errors.ObjectNotFound("nodes/proxy", f"{name}{request.path}") from None

@@ -16,7 +16,7 @@ KOPF = "kopf==1.45.*"
 CONDA = {"traefik": "3.7", "prometheus": "2.34"}
 
 
-def _run(*command, **options):
+def run(*command, **options):
     subprocess.run([str(word) for word in command], check=True, **options)
 
 
@@ -29,7 +29,7 @@ def _go_programs():
         ("go", "test", "-c", "-ldflags=-s", "-o", programs / "conformance", "./conformance"),
         ("go/reloader", "install", "-ldflags=-s", "tool"),
     ):
-        _run("go", *command, cwd=HERE / directory, env=environment)
+        run("go", *command, cwd=HERE / directory, env=environment)
     return {program.name: program for program in programs.iterdir()}
 
 
@@ -38,10 +38,10 @@ def _debian():
     layer = BUILD / "debian.tar"
     if not layer.exists():
         unfinished, python, conda = BUILD / "unfinished.tar", BUILD / "python", BUILD / "conda"
-        _run(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", python, KOPF)
+        run(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", python, KOPF)
         wanted = (f"{name}={version}" for name, version in CONDA.items())
-        _run("micromamba", "create", "-qy", "-p", conda, "-c", "conda-forge", "--override-channels", *wanted)
-        _run("mmdebstrap", "--quiet", "--variant=essential", f"--include={DEBIAN}", "bookworm", unfinished)
+        run("micromamba", "create", "-qy", "-p", conda, "-c", "conda-forge", "--override-channels", *wanted)
+        run("mmdebstrap", "--quiet", "--variant=essential", f"--include={DEBIAN}", "bookworm", unfinished)
         with tarfile.open(unfinished, "a") as archive:
             archive.add(python, "usr/local/lib/python3.11/dist-packages")
             for name in CONDA:
