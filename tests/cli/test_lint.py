@@ -187,6 +187,12 @@ def test_warnings(cluster: Cluster) -> None:
     assert "no selected pod has a port named 'htp'; did you mean 'http'?" in done.out
 
 
+def test_a_misspelt_field_in_a_policy(cluster: Cluster) -> None:
+    policy = copy.deepcopy(manifests.of("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy"))
+    policy["spec"]["validations"] = [{"expression": "object.spec.replicaz > 1"}]
+    assert "replicaz" in cluster.run("lint", "-f", "-", stdin=yaml.safe_dump(policy)).out
+
+
 def test_pod_security(cluster: Cluster) -> None:
     container = {"name": "c", "image": "i", "securityContext": {"privileged": True}}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"containers": [container]}}

@@ -49,19 +49,32 @@ def lint(manifests: Sequence[Manifest], namespace: str, security: str = "") -> l
     """
     found: list[LintMessage] = []
     for manifest in manifests:
-        found += [
-            LintMessage(ERROR, manifest.place_of(each.field), str(each))
-            for each in offline_validation.violations(manifest.obj, namespace)
-        ]
+        violations = offline_validation.violations(manifest.obj, namespace)
+        found += [LintMessage(ERROR, manifest.place_of(each.field), str(each)) for each in violations]
         template = pod_security.template_of(kinds.of(manifest.obj).kind, manifest.obj) if security else None
         if template is not None:
             found += [
                 LintMessage(ERROR, manifest.place, f'violates PodSecurity "{security}": {each}')
                 for each in pod_security.violations(security, template.metadata, template.spec)
             ]
+        if not violations:
+            found += _type_errors(manifest)
     found += _twice(manifests, namespace)
     found += _between(manifests, namespace)
     return found
+
+
+def _type_errors(manifest: Manifest) -> Iterator[LintMessage]:
+    """Find expressions of policies that do not fit their kinds, of which the apiserver only warns."""
+    kind = kinds.of(manifest.obj).kind
+    if kind in ("ValidatingAdmissionPolicy", "MutatingAdmissionPolicy"):
+        # Loads the engine.
+        from steersman.rules.admission.mutating_policy import MutatingPolicy
+        from steersman.rules.admission.validating_policy import ValidatingPolicy
+
+        compiled = ValidatingPolicy if kind == "ValidatingAdmissionPolicy" else MutatingPolicy
+        for field, text in compiled(offline_validation.defaulted(manifest.obj)).warnings():
+            yield LintMessage(WARNING, manifest.place_of(field), f"{field}: {text}")
 
 
 def _where(manifest: Manifest, namespace: str) -> str:
