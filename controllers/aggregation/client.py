@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
+from typing import cast
 
 import grpc
 from steersman import errors
+from steersman._base.transport import Channel
 from steersman.client import Api
 from steersman.proxy.v1.proxy_pb2 import AggregatedAPI, DiscoverRequest, ForwardRequest, ForwardResponse
 
@@ -27,7 +29,7 @@ class AggregatedError(Exception):
 
 
 async def _stream(api: Api, rpc: str, request: ForwardRequest | DiscoverRequest) -> AsyncGenerator[bytes, None]:
-    method: grpc.aio.UnaryStreamMultiCallable[bytes, bytes] = api.channel.unary_stream(f"/{PROXIES}/{rpc}")
+    method = cast(Channel, api.channel).unary_stream(f"/{PROXIES}/{rpc}")
     call = method(request.SerializeToString(), metadata=api.metadata, timeout=TIMEOUT_S)
     try:
         async for response in call:

@@ -8,7 +8,7 @@ from steersman.client import Api
 from steersman.core.v1 import Node
 
 from tests.apiserver.objects import config_map, pod
-from tests.support.apiserver.objects import lease
+from tests.support.apiserver.objects import claim, lease
 from tests.support.apiserver.server import Served
 
 
@@ -38,6 +38,17 @@ async def test_a_known_user_without_rights_may_do_nothing(served: Served) -> Non
 async def test_a_name_like_a_nodes_is_not_enough_to_be_one(served: Served) -> None:
     with pytest.raises(errors.Forbidden):
         await served.as_user("system:node:n1").pods.list()
+
+
+async def test_a_node_cannot_remove_the_protection_of_its_claim(served: Served, api: Api) -> None:
+    made = await api.persistentvolumeclaims.create(claim("data"))
+    user = pod("a", node="n1")
+    user.spec.volumes.add(name="data").volume_source.persistent_volume_claim.claim_name = "data"
+    await api.pods.create(user)
+    await api.pods.list()
+    made.metadata.finalizers[:] = ["example.com/other"]
+    with pytest.raises(errors.Forbidden, match="only the status"):
+        await served.as_user("system:node:n1", "system:nodes").persistentvolumeclaims.update_status(made)
 
 
 async def test_a_node_can_write_only_its_own_objects(served: Served, api: Api) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
+from contextlib import suppress
 
 from aiohttp import web
 from steersman import errors
@@ -45,7 +46,15 @@ async def get(call: Call) -> web.StreamResponse:
     """Return an object."""
     form = call.representation()
     request = GetRequest(namespace=call.target.namespace, name=call.target.name, subresource=call.target.subresource)
-    return call.respond(form, await call.rpc("Get", request))
+    try:
+        return call.respond(form, await call.rpc("Get", request))
+    except errors.Forbidden:
+        # The permission for the object is enough too, as in earlier releases. It shows the same.
+        request.subresource = ""
+        with suppress(errors.Forbidden):
+            if call.target.subresource:
+                return call.respond(form, await call.rpc("Get", request))
+        raise
 
 
 async def read_list(call: Call) -> web.StreamResponse:

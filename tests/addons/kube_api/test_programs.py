@@ -39,7 +39,7 @@ async def test_a_denial_has_the_status_of_its_webhook_and_a_failure_its_address(
 
 async def test_a_subresource_needs_its_own_permission_and_gives_no_other(served, api, rest):
     rules = [
-        {"api_groups": ["*"], "resources": ["deployments/status", "pods/log"], "verbs": ["get"]},
+        {"api_groups": ["*"], "resources": ["deployments/status", "pods/log", "namespaces"], "verbs": ["get"]},
         {"api_groups": ["*"], "resources": ["deployments/scale"], "verbs": ["patch"]},
         {"api_groups": ["*"], "resources": ["leases"], "verbs": ["update"]},
     ]
@@ -49,6 +49,7 @@ async def test_a_subresource_needs_its_own_permission_and_gives_no_other(served,
     await api.pods.create(pod())
     path = "/apis/apps/v1/namespaces/default/deployments/d"
     assert [(await user("GET", path + part))[0] for part in ("/status", "", "/scale")] == [200, 403, 403]
+    assert (await user("GET", "/api/v1/namespaces/default/status"))[0] == 200
     merge = {"Content-Type": "application/merge-patch+json"}
     _, scale = await user("PATCH", f"{path}/scale?dryRun=All", {"spec": {"replicas": 3}}, headers=merge)
     assert (scale["kind"], scale["spec"]) == ("Scale", {"replicas": 3})
