@@ -170,7 +170,11 @@ async def _json_patch(before: Any, document: object, pause: Callable[[], Awaitab
                     raise errors.BadRequest("patch", f"copies more than {PATCH_BYTES_MAX} bytes")
             if not _tests_absence(operation, after):
                 # The operation is needed again if another writer comes first.
-                after = jsonpatch.apply_patch(after, [copy.deepcopy(operation)], in_place=True)
+                step = copy.deepcopy(operation)
+                if isinstance(step, dict) and step.get("op") in ("add", "replace"):
+                    # Go clients leave out an empty value, which Kubernetes takes for null.
+                    step.setdefault("value", None)
+                after = jsonpatch.apply_patch(after, [step], in_place=True)
         return after
     except (jsonpatch.JsonPatchException, jsonpointer.JsonPointerException, TypeError, KeyError, ValueError) as error:
         raise errors.BadRequest("patch", f"cannot be applied: {error}") from error

@@ -65,6 +65,10 @@ patches:
    body: {metadata: {labels: {a: b}}}, only: [metadata.labels, spec]}
 - {request: PATCH /apis/apps/v1/~/deployments/web, type: application/json-patch+json, code: 422,
    body: [{op: test, path: /spec/replicas, value: 7}], only: [reason]}
+- {request: PATCH /apis/apps/v1/~/deployments/web, type: application/json-patch+json, code: 200, only: [metadata.labels],
+   body: [{op: add, path: /metadata/labels, value: {a: b}}, {op: add, path: /metadata/labels/c}, {op: replace, path: /metadata/labels/a}]}
+- {request: GET /apis/apps/v1/~/deployments, code: 200, only: [apiVersion, rows.object.apiVersion],
+   headers: {Accept: "application/json;as=Table;g=meta.k8s.io;v=v1beta1"}}
 - {request: PATCH /apis/apps/v1/~/deployments/web, type: application/json, body: {}, code: 415}
 - {request: PATCH /apis/apps/v1/~/deployments/web/scale, type: application/merge-patch+json, code: 200,
    body: {spec: {replicas: 1}}, only: [kind, apiVersion, spec, status.selector]}

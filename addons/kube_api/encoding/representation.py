@@ -21,6 +21,7 @@ from addons.kube_api.encoding.json_form import Document
 from addons.kube_api.encoding.status import Failure, Status
 
 META = "meta.k8s.io/v1"
+_VIEW_VERSIONS = (META, f"{META}beta1")
 TABLE, PARTIAL = "Table", "PartialObjectMetadata"
 _METADATA, _ITEMS = 1, 2
 
@@ -55,12 +56,14 @@ class Representation:
         media_type: JSON, YAML or PROTOBUF.
         view: TABLE, PARTIAL, or empty for the objects themselves.
         in_rows: how much of its object a row of a table has: "None", "Metadata" or "Object".
+        view_version: the apiVersion of the view.
     """
 
     objects: ObjectType
     media_type: str = JSON
     view: str = ""
     in_rows: str = "Metadata"
+    view_version: str = META
 
     @classmethod
     def negotiate(cls, objects: ObjectType, accept: str, in_rows: str = "") -> Representation:
@@ -69,14 +72,15 @@ class Representation:
             media_type, *options = (part.strip() for part in offer.split(";"))
             parameters = dict(option.partition("=")[::2] for option in options)
             view = parameters.get("as", "").removesuffix("List")
-            if view and (parameters.get("v"), parameters.get("g")) != ("v1", "meta.k8s.io"):
+            version = f"{parameters.get('g')}/{parameters.get('v')}" if view else META
+            if version not in _VIEW_VERSIONS:
                 continue
             has_view = view in ("", PARTIAL) or (view == TABLE and objects.columns is not None)
             has_protobuf = view == PARTIAL or (not view and objects.has_protobuf)
             if media_type in ("*/*", "application/*"):
                 media_type = JSON
             if has_view and (media_type in (JSON, YAML) or (media_type == PROTOBUF and has_protobuf)):
-                return cls(objects, media_type, view, in_rows or "Metadata")
+                return cls(objects, media_type, view, in_rows or "Metadata", version)
         raise Failure(406, "NotAcceptable", f"none of these types is served here: {accept}; {JSON} always is")
 
     def of_object(self, raw: bytes) -> bytes:
@@ -122,7 +126,7 @@ class Representation:
 
     @property
     def _type(self) -> tuple[str, str]:
-        return (META, self.view) if self.view else (self.objects.api_version, self.objects.kind)
+        return (self.view_version, self.view) if self.view else (self.objects.api_version, self.objects.kind)
 
     def _text(self, document: Document) -> bytes:
         data = orjson.dumps(document, option=orjson.OPT_APPEND_NEWLINE)
@@ -136,7 +140,10 @@ class Representation:
         return self._typed(raw) if self.view or self.objects.is_custom else self._fields(raw)
 
     def _typed(self, raw: bytes) -> Document:
-        return _partial(raw) if self.view == PARTIAL else self._whole(raw)
+        return self._partial(raw) if self.view == PARTIAL else self._whole(raw)
+
+    def _partial(self, raw: bytes) -> Document:
+        return {"kind": PARTIAL, "apiVersion": self.view_version, "metadata": json_form.encode(metadata_of(raw))}
 
     def _whole(self, raw: bytes) -> Document:
         return {"kind": self.objects.kind, "apiVersion": self.objects.api_version, **self._fields(raw)}
@@ -156,14 +163,20 @@ class Representation:
         assert self.objects.columns is not None
         columns = tables.columns(self.objects.columns)
         now = datetime.now(UTC)
-        in_row = {"Metadata": _partial, "Object": self._whole}.get(self.in_rows, lambda _: None)
+        in_row = {"Metadata": self._partial, "Object": self._whole}.get(self.in_rows, lambda _: None)
         definitions = [column.definition for column in columns]
         rows = [
             {"cells": [column.cell(obj, now) for column in columns], "object": in_row(raw)}
             for raw in items
             for obj in [self.objects.message.FromString(raw)]
         ]
-        return {"kind": TABLE, "apiVersion": META, "metadata": metadata, "columnDefinitions": definitions, "rows": rows}
+        return {
+            "kind": TABLE,
+            "apiVersion": self.view_version,
+            "metadata": metadata,
+            "columnDefinitions": definitions,
+            "rows": rows,
+        }
 
 
 def metadata_of(raw: bytes) -> ObjectMeta:
@@ -174,7 +187,3 @@ def metadata_of(raw: bytes) -> ObjectMeta:
 
 def _only_metadata(raw: bytes) -> bytes:
     return wire.field(_METADATA, b"".join(wire.repeated(raw, _METADATA)))
-
-
-def _partial(raw: bytes) -> Document:
-    return {"kind": PARTIAL, "apiVersion": META, "metadata": json_form.encode(metadata_of(raw))}
