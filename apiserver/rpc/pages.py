@@ -59,9 +59,12 @@ class PageHandlers:
         address = address_of(nodes[0])
         if not address:
             raise errors.NodeUnreachable(name, "it has not reported the address of its agent")
-        channel = self._node_channel(name, address)
+        get = self._node_channel(name, address).unary_unary(
+            _GET, request_serializer=NodePageRequest.SerializeToString, response_deserializer=Page.FromString
+        )
         try:
-            return Page.FromString(await channel.unary_unary(_GET)(request.SerializeToString(), timeout=NODE_TIMEOUT_S))
+            page: Page = await get(request, timeout=NODE_TIMEOUT_S)
+            return page
         except grpc.aio.AioRpcError as error:
             if error.code() is grpc.StatusCode.NOT_FOUND:
                 raise errors.ObjectNotFound("nodes/proxy", f"{name}{request.path}") from None
