@@ -207,7 +207,13 @@ def test_resolvers_by_policy() -> None:
 def test_a_pod_in_the_network_of_its_node_has_the_hosts_of_the_node() -> None:
     aliases = "{hostNetwork: true, hostAliases: [{ip: 192.0.2.5, hostnames: [a, b]}]}"
     text = dns.node_hosts_file(pod(aliases), "127.0.0.1 localhost\n192.0.2.1 n1\n\n")
-    assert text.splitlines()[1:] == ["127.0.0.1 localhost", "192.0.2.1 n1", "192.0.2.5\ta\tb"]
+    assert text.splitlines()[1:] == [
+        "127.0.0.1 localhost",
+        "192.0.2.1 n1",
+        "",
+        "# Entries added by HostAliases.",
+        "192.0.2.5\ta\tb",
+    ]
 
 
 def test_a_sandbox_s_configuration() -> None:
