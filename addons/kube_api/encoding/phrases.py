@@ -90,12 +90,23 @@ def _missing_permission(facts: dict[str, str]) -> str:
     return f'{start} resource "{plural}{slash}{subresource}" in API group "{group}" {scope}'
 
 
+def allocation_conflict(error: errors.ApiError) -> errors.FieldViolation | None:
+    """Return the violation that Kubernetes reports for a port or address of another Service; None for other errors."""
+    found = re.search(r"(node port|cluster IP) (\S+) is allocated to another service$", error.message)
+    if found is None:
+        return None
+    field, what = ("spec.ports[].nodePort", "port") if found[1] == "node port" else ("spec.clusterIPs", "IP")
+    return errors.FieldViolation(field, f"{found[2]}: provided {what} is already allocated")
+
+
 def of_violation(qualified_kind: str, violation: errors.FieldViolation) -> tuple[str, str, str]:
     """Return type, message and field of the cause for a violation."""
     text = violation.description
     field = violation.field
     if text.startswith("unknown field"):
         return "FieldValueInvalid", f'strict decoding error: unknown field "{field}"', field
+    if field.endswith("nodePort") and "is not in the range" in text:
+        text += " (provided port is not in the valid range)"
     if text.startswith("may not change"):
         text += f" ({_FROZEN_FIELDS.get(field, 'field is immutable')})"
     if "immutable" in text and field.startswith("spec") and qualified_kind in _FROZEN_SPECS:

@@ -66,7 +66,7 @@ class Status:
 
     @property
     def _outcome(self) -> str:
-        return "Failure" if self.code >= 400 else "Success"
+        return "Failure" if self.reason or self.code >= 400 else "Success"
 
     def as_document(self) -> Document:
         """Return the JSON form."""
@@ -164,6 +164,8 @@ def of_error(error: errors.ApiError, kind: str = "") -> Status:
             return replace(status, message=f'{resource} "{name}" not found')
         case "ALREADY_EXISTS":
             return replace(status, message=f'{resource} "{name}" already exists')
+        case "CONFLICT" if (taken := phrases.allocation_conflict(error)) is not None:
+            return of_violations(kind, group, name, [taken])
         case "CONFLICT":
             cause = _STALE if "resource version" in error.message else error.message
             return replace(status, message=f'Operation cannot be fulfilled on {resource} "{name}": {cause}')

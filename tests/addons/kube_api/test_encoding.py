@@ -13,7 +13,7 @@ from steersman.core.v1 import Pod
 from steersman.messages import codec
 
 from addons.kube_api.encoding import bodies, go_structs, json_form, schema_props, wire
-from addons.kube_api.encoding.status import BadRequest
+from addons.kube_api.encoding.status import BadRequest, Status
 from addons.kube_api.openapi import v3
 from addons.kube_api.rest import discovery
 from addons.kube_api.rest.resources import Catalog
@@ -127,6 +127,11 @@ def test_every_group_has_its_documents():
             document = v3.document(resources.values())
             references = {part.partition('"')[0] for part in json.dumps(document).split("#/components/schemas/")[1:]}
             assert references <= document["components"]["schemas"].keys()
+
+
+def test_the_exit_code_of_a_failed_command_is_a_failure():
+    # Clients read no further after "Success".
+    assert Status(200, "NonZeroExitCode").as_document()["status"] == "Failure"
 
 
 def test_the_dictionary_of_spdy_has_the_checksum_that_clients_send():
