@@ -26,9 +26,10 @@ def directory_of(module):
     return Path(_go("list", "-m", "-f={{.Dir}}", module))
 
 
-def build_cert_manager_check():
-    _go("test", "-c", "-vet=off", *FLAGS, "-o", PROGRAMS / "certmanager", "./certmanager")
-    return PROGRAMS / "certmanager"
+def build_check(name):
+    """Build the tests of a package of go/gitops; return the program."""
+    _go("test", "-c", "-vet=off", *FLAGS, "-o", PROGRAMS / name, f"./{name}")
+    return PROGRAMS / name
 
 
 def _postgresql():

@@ -164,9 +164,15 @@ def test_the_deleted_namespace_comes_back_with_its_rows(home):
     home.wait(lambda: home.orders() == "third: milk tea")
 
 
+def test_every_object_fits_the_types_that_argo_cd_takes_from_openapi(home):
+    program = gitops_images.build_check("openapi")
+    done = subprocess.run([program, "-test.v"], env=home.kubectl.environment, capture_output=True, text=True)
+    assert "--- PASS" in done.stdout, done.stdout + done.stderr
+
+
 def test_the_install_check_of_cert_manager_names_each_missing_part_and_then_passes(kubectl):
     lab = kubectl.lab
-    program = gitops_images.build_cert_manager_check()
+    program = gitops_images.build_check("certmanager")
     kubectl("create", "serviceaccount", "check")
     kubectl("create", "clusterrolebinding", "check", "--clusterrole=cluster-admin", "--serviceaccount=default:check")
     server = {"server": f"https://{lab.lab.control.address}:6445", "certificate-authority": str(lab.lab.pki / "ca.crt")}
