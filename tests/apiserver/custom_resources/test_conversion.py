@@ -241,7 +241,7 @@ async def test_a_conversion_webhook_can_speak_grpc(api: Api, tmp_path: Path) -> 
     ("conversion", "reason"),
     [
         ({"strategy": "Other"}, "must be None or Webhook"),
-        ({"strategy": "None", "webhook": {}}, "is only for the strategy Webhook"),
+        ({"strategy": "None", "webhook": {"conversionReviewVersions": ["v1"]}}, "is only for the strategy Webhook"),
         ({"strategy": "Webhook"}, "either url or service is required"),
         (
             {"strategy": "Webhook", "webhook": {"clientConfig": {"url": "https://a/"}}},
