@@ -11,7 +11,7 @@ from tests.host.computers import STEER
 from tests.support import application
 from tests.support.uml.debian import DebianMachine
 
-pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
 PRELUDE = f"""
 set -e
@@ -20,7 +20,7 @@ visit() {{ sh {application.DIRECTORY}/visit.sh "$1" apples vm1; }}
 """
 
 
-@pytest.mark.parametrize("mode", ["auto", pytest.param("ipvs", marks=pytest.mark.long)])
+@pytest.mark.parametrize("mode", ["auto", "ipvs"])
 def test_an_application_runs_and_has_its_data_after_a_reboot_beside_a_firewall(tmp_path, mode):
     machine = DebianMachine(tmp_path / "machine")
     application.write_database_image(tmp_path / "database.tar")

@@ -13,7 +13,7 @@ from tests.support.accidents import apply, failure, follow_page, reboot, reissue
 from tests.support.eventually import eventually_sync
 from tests.support.installations import ready_nodes, tokens
 
-pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
 IMAGE = "steersman.local/busybox:1"
 CTR = "ctr --address /var/lib/steersman/machine/containerd.sock --namespace k8s.io"
