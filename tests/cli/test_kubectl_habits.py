@@ -139,9 +139,9 @@ def test_sidecars_count_as_ready_and_a_lost_node_does_not(cluster: Cluster, name
     pod.spec.init_containers.add(name="log", image="i", restart_policy="Always")
     pod.spec.init_containers.add(name="once", image="i")
     pod.status.phase = "Running"
-    pod.status.container_statuses.add(name="web", ready=True)
-    pod.status.init_container_statuses.add(name="log", ready=True)
-    pod.status.init_container_statuses.add(name="once", ready=True)
+    pod.status.container_statuses.add(name="web", ready=True).state.running.SetInParent()
+    pod.status.init_container_statuses.add(name="log", ready=True, started=True).state.running.SetInParent()
+    pod.status.init_container_statuses.add(name="once", ready=True).state.terminated.SetInParent()
     node = Node()
     node.metadata.name = f"lost-{namespace}"
     node.status.conditions.add(type="Ready", status="Unknown")

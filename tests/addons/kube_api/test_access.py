@@ -90,7 +90,7 @@ async def test_uploads_that_stall_hold_up_only_their_own_user(rest, api):
 
 
 async def test_a_misspelt_dry_run_writes_nothing(rest, api):
-    assert (await rest("POST", f"{MAPS}?dryRun=all", {"metadata": {"name": "a"}}))[0] == 400
+    assert (await rest("POST", f"{MAPS}?dryRun=all", {"metadata": {"name": "a"}}))[0] == 422
     assert await api.configmaps.list(namespace="default") == []
 
 
