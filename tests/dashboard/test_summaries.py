@@ -185,6 +185,10 @@ async def test_a_route_of_a_gateway_leads_to_its_services(site: Site) -> None:
 
 async def test_claims_show_their_size_and_the_pods_that_mount_them(site: Site) -> None:
     await create(site, STORAGE)
+    # The claim names its volume before its status has the size.
+    await site.plane.api.persistentvolumeclaims.wait(
+        "data", lambda claim: claim.status.phase == "Bound", namespace="shop"
+    )
     found = await summaries(
         site, "Storage", lambda found: {"users", "volume"} <= found.get("data", {}).keys() and "fast" in found
     )
