@@ -109,6 +109,7 @@ _NAMES: dict[str, tuple[str, str]] = {
     "clusterrolebindings.rbac.authorization.k8s.io": ("rbac", "name"),
     "clusterroles.rbac.authorization.k8s.io": ("rbac", "name"),
     "csidrivers.storage.k8s.io": ("storage.volume", "driver"),
+    "apiservices.apiregistration.k8s.io": ("names", "path_segment"),
     "events": ("names", "path_segment"),
     "namespaces": ("names", "label_1123"),
     "poddisruptionbudgets.policy": ("names", "path_segment"),
