@@ -58,6 +58,8 @@ node: {apiVersion: v1, kind: Node, metadata: {name: $NS, labels: {own: $NS}},
   status: {capacity: {cpu: "64", memory: 256Gi, pods: "1000"}, conditions: [{type: Ready, status: "True"}]}}
 priorityclass: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: $NS}, value: 100}
 runtimeclass: {apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: $NS}, handler: runc}
+apiservice: {apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.$NS.test},
+  spec: {group: $NS.test, version: v1, groupPriorityMinimum: 100, versionPriority: 10, service: {namespace: $NS, name: web}}}
 
 pvc: {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: web},
   spec: {storageClassName: $NS, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
