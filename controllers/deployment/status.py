@@ -23,7 +23,7 @@ _UPDATED = "ReplicaSetUpdated"
 _COMPLETE = "NewReplicaSetAvailable"
 _PAUSED = "DeploymentPaused"
 _TIMED_OUT = "ProgressDeadlineExceeded"
-# Conditions of this controller. Those of other writers are preserved.
+# Conditions of this controller. Other writers' conditions are preserved.
 _CONDITIONS = ("Available", "Progressing", "ReplicaFailure")
 
 

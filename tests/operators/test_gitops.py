@@ -150,7 +150,7 @@ def test_a_commit_upgrades_a_definition_and_the_application(home):
 
 def test_the_deleted_namespace_comes_back_with_its_rows(home):
     home.delete_namespace()
-    # Flux is faster than the user, and makes an empty shop. The steps from here on are those of docs/from-k3s.md.
+    # Flux is faster than the user, and makes an empty shop. The steps from here on follow docs/from-k3s.md.
     home.wait(lambda: home.orders() == "second:")
     [change] = re.findall(r"^(\d+) .* deleted ", home.lab.steer("undo", "--list", "namespace/shop"), re.M)
     home.suspend(True)

@@ -60,7 +60,7 @@ class Scenario:
 
 
 def written() -> list[Scenario]:
-    """Return the scenarios of the directory scenarios/, and with PARITY_CORNERS those of corners.txt."""
+    """Return the scenarios of the directory scenarios/, and with PARITY_CORNERS also of corners.txt."""
     paths = sorted(HERE.glob("scenarios/*.txt"))
     if os.environ.get("PARITY_CORNERS"):
         paths.append(HERE / "corners.txt")

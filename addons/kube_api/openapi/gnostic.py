@@ -10,7 +10,7 @@ import orjson
 from addons.kube_api.encoding.json_form import Document
 from addons.kube_api.encoding.wire import field
 
-# The field numbers are those of the package openapi.v2 of the project gnostic.
+# The field numbers come from the package openapi.v2 of the project gnostic.
 _METHODS = {"get": 2, "post": 4, "patch": 8}
 _TEXTS = {"$ref": 1, "format": 2, "title": 3, "description": 4, "pattern": 13}
 _NOT_IN_YAML = re.compile("[\x7f-\x9f\ufffe\uffff]")
