@@ -82,7 +82,7 @@ class Listener:
     def __init__(self, address: str, _tls: object, _shared: object) -> None:
         self.port = int(address.rpartition(":")[2])
 
-    def start(self, make_protocol: Callable[[], asyncio.BaseProtocol], _limiter: object) -> None:
+    def start(self, make_protocol: Callable[[], asyncio.BaseProtocol], _limiter: object, _other: object) -> None:
         process = current()
         process.machine.simulation.network.listeners[process.machine, self.port] = process, make_protocol
 
