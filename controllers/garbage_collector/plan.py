@@ -35,7 +35,7 @@ class Disposition(Enum):
 
 def owner_uids(obj: ApiObject) -> list[str]:
     """Return the owners that count. A node agent renews its Lease under the old owner if its Node is created again."""
-    if obj.metadata.namespace == heartbeats.NAMESPACE and obj.DESCRIPTOR.name == "Lease":
+    if obj.metadata.namespace == heartbeats.NODE_LEASES and obj.DESCRIPTOR.name == "Lease":
         return []
     return [reference.uid for reference in obj.metadata.owner_references]
 

@@ -17,3 +17,11 @@ async def test_an_owner_stops_waiting_for_a_dependent_that_has_another_owner(run
     await running.leases.get("shared")
     await running.configmaps.delete("second")
     await running.leases.wait("shared", lambda found: found is None, timeout_s=30)
+
+
+async def test_only_the_leases_of_nodes_outlive_their_owners(running):
+    gone = {"api_version": "v1", "kind": "Node", "name": "n1", "uid": "earlier"}
+    for namespace in ("kube-node-lease", "kube-system"):
+        await running.leases.create(Lease(metadata={"name": "n1", "namespace": namespace, "owner_references": [gone]}))
+    await running.leases.wait("n1", lambda found: found is None, namespace="kube-system", timeout_s=30)
+    assert await running.leases.get("n1", namespace="kube-node-lease")

@@ -21,7 +21,9 @@ MISSING_MAX = 3
 # Interval in which an apiserver renews its lease, and the time after which it counts as failed.
 RENEW_S, EXPIRE_S = 3.0, 7.0
 
+# The namespaces of the leases of apiservers, and of nodes.
 NAMESPACE = "kube-system"
+NODE_LEASES = "kube-node-lease"
 IDENTITY_LABEL, IDENTITY = "apiserver.kubernetes.io/identity", "kube-apiserver"
 CONNECTED, LOST = "steersman.io/connected-nodes", "steersman.io/lost-nodes"
 # Both fit into the 256 KiB of an object's annotations: 5,000 nodes with names of 23 characters each.
