@@ -15,6 +15,7 @@ from host.errors import ClusterError
 from host.membership import shared_settings
 from host.membership.store_members import StoreMembers
 from host.progress import Progress
+from host.services import node_lease
 from host.settings import PKI, MachineSettings
 
 # The container runtime last: its containers run on, but the node agent reports the node as not ready meanwhile.
@@ -59,6 +60,18 @@ def restart(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner)
         AddonError: the objects of the addons were not accepted.
     """
     chosen = runner.run(_with_changed_settings(chosen))
+    with node_lease.renewed(chosen.client("nodeagent"), chosen.name):
+        _restart_services(chosen, progress, runner)
+        startup.wait_for_node(chosen, progress, runner)
+    if chosen.is_control_plane:
+        runner.run(addons.update(chosen))
+    if pods := runner.run(addons.running_on(chosen)):
+        with progress.step("restarting the addons"):
+            runner.run(addons.replace(chosen, pods))
+    settings.write(replace(chosen, version=steersman.__version__))
+
+
+def _restart_services(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> None:
     # Services whose command line has changed are restarted here.
     restarted = startup.start(chosen, progress, runner)
     services = startup.service_manager(chosen)
@@ -72,10 +85,3 @@ def restart(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner)
                 StoreMembers([chosen.address], PKI).wait()
             elif name == "apiserver":
                 runner.run(startup.wait_for_apiserver(chosen, services))
-    startup.wait_for_node(chosen, progress, runner)
-    if chosen.is_control_plane:
-        runner.run(addons.update(chosen))
-    if pods := runner.run(addons.running_on(chosen)):
-        with progress.step("restarting the addons"):
-            runner.run(addons.replace(chosen, pods))
-    settings.write(replace(chosen, version=steersman.__version__))
