@@ -156,6 +156,7 @@ class Apiserver:
         self._audit_writer: BackgroundWriter | None = None
         pipeline = self._pipeline(Authenticator(authorizer, tokens), deps)
         self._open_streams = pipeline.open_streams
+        self.registries[ACCOUNTS].cache.observe(self._open_streams.account_changed)
         self._custom = CustomResources(self.registries, deps, pipeline, webhooks, self._custom_kind_changed)
         self._lease = _lease(self.registries, clock, deps.new_uid, settings)
         self._server = GrpcServer(

@@ -1,7 +1,7 @@
 """Open watches and other streams: their number per user, and whether their users are still authorized.
 
-A stream ends soon after roles or bindings no longer allow it, and within `CREDENTIALS_S` after its certificate or token
-has expired or the token's account was deleted.
+A stream ends soon after roles or bindings no longer allow it or its token's account was deleted, and within
+`CREDENTIALS_S` after its certificate or token has expired.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from apiserver.authn.user import MASTERS, User
 from apiserver.authz.attributes import Attributes
 from apiserver.rpc.context import HandlerContext
 from apiserver.rpc.errors import status_of
+from apiserver.watchcache.watcher import CacheEntry
 
 log = structlog.get_logger(__name__)
 
@@ -60,8 +61,13 @@ class OpenStreams:
         self._sleep = sleep
         self._open: dict[OpenStream, None] = {}
         self._count: Counter[tuple[str, str]] = Counter()
-        self._rules_changed = asyncio.Event()
-        authenticator.authorizer.resolver.on_change = self._rules_changed.set
+        self._access_changed = asyncio.Event()
+        authenticator.authorizer.resolver.on_change = self._access_changed.set
+
+    def account_changed(self, old: CacheEntry | None, new: CacheEntry | None) -> None:
+        """Have the streams checked if a service account was deleted or replaced."""
+        if old is not None and (new is None or new.cache_data != old.cache_data):
+            self._access_changed.set()
 
     @contextmanager
     def opened(self, context: HandlerContext, user: User, attributes: Attributes) -> Iterator[OpenStream]:
@@ -88,13 +94,13 @@ class OpenStreams:
         """End streams whose users are no longer authorized, until cancelled."""
         while True:
             timer = asyncio.ensure_future(self._sleep(CREDENTIALS_S))
-            changed = asyncio.ensure_future(self._rules_changed.wait())
+            changed = asyncio.ensure_future(self._access_changed.wait())
             try:
                 await asyncio.wait({timer, changed}, return_when=asyncio.FIRST_COMPLETED)
             finally:
                 timer.cancel()
                 changed.cancel()
-            self._rules_changed.clear()
+            self._access_changed.clear()
             await self.check()
             await self._sleep(PAUSE_S)
 

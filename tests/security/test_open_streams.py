@@ -44,7 +44,8 @@ async def test_a_watch_after_its_permission_was_revoked(served: Served, api: Api
     await bobs.aclose()
 
 
-async def test_a_watch_after_its_service_account_was_deleted(served: Served, api: Api) -> None:
+async def test_a_watch_after_its_service_account_was_deleted(served: Served, api: Api, monkeypatch) -> None:
+    monkeypatch.setattr(open_streams, "CREDENTIALS_S", 86400)
     account = "system:serviceaccount:default:robot"
     await api.serviceaccounts.create(access.service_account("robot"))
     await api.clusterroles.create(access.cluster_role("reader", "list watch", "secrets"))
@@ -54,8 +55,8 @@ async def test_a_watch_after_its_service_account_was_deleted(served: Served, api
     await becomes_allowed(robot, "watch", "secrets")
     watch = robot.secrets.watch()
     assert (await anext(watch)).initial_state_end
+    await eventually(lambda: not served.apiserver._open_streams._access_changed.is_set())
     await api.serviceaccounts.delete("robot")
-    await served.apiserver._open_streams.check()
     with pytest.raises(errors.Unauthenticated, match="no longer exists"):
         await anext(watch)
 
