@@ -1,4 +1,4 @@
-"""The protocols that a TLS client offers, read from its first record (RFC 8446, 4.1.2, and RFC 7301)."""
+"""The protocols and the server that a TLS client asks for in its first record (RFC 8446, 4.1.2; RFC 7301)."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ import socket
 
 HANDSHAKE_S = 10.0
 RECORD_HEADER_BYTES = 5
-_HANDSHAKE, _ALPN = 22, 16
+_HANDSHAKE = 22
+_SERVER_NAME = 0
+_ALPN = 16
 # The record's header, the type and length of the message, the version and the random bytes.
 _FIXED_BYTES = RECORD_HEADER_BYTES + 4 + 2 + 32
 
@@ -24,7 +26,22 @@ def is_grpc(record: bytes) -> bool:
     return b"h2" in offered and b"http/1.1" not in offered
 
 
+def server_name(record: bytes) -> str:
+    """Return the name of the server that a client asks for (RFC 6066); empty without one."""
+    entries, _ = _split(_extension(record, _SERVER_NAME), 2)
+    return _split(entries[1:], 2)[0].decode(errors="replace")
+
+
 def _protocols(record: bytes) -> list[bytes]:
+    names, _ = _split(_extension(record, _ALPN), 2)
+    found = []
+    while names:
+        name, names = _split(names, 1)
+        found.append(name)
+    return found
+
+
+def _extension(record: bytes, wanted: int) -> bytes:
     rest = record[_FIXED_BYTES:]
     # The session, the ciphers and the compression methods.
     for length_bytes in (1, 2, 1):
@@ -33,13 +50,9 @@ def _protocols(record: bytes) -> list[bytes]:
     while extensions:
         kind = int.from_bytes(extensions[:2], "big")
         content, extensions = _split(extensions[2:], 2)
-        if kind == _ALPN:
-            names, found = _split(content, 2)[0], []
-            while names:
-                name, names = _split(names, 1)
-                found.append(name)
-            return found
-    return []
+        if kind == wanted:
+            return content
+    return b""
 
 
 def _split(data: bytes, length_bytes: int) -> tuple[bytes, bytes]:

@@ -6,6 +6,7 @@ machines/n1/pki/        certificates of a node, renewed by its agents through th
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
@@ -31,6 +32,6 @@ def admin_context(lab: Lab) -> Context:
     return certificates.client_context(lab.pki, "admin", lab.name, lab.sockets("apiserver"), lab.sockets("scheduler"))
 
 
-def write_admin(lab: Lab, path: Path) -> None:
+def write_admin(lab: Lab, path: Path, gateway: str = "") -> None:
     """Add the lab to the user's configuration file and make it the current context."""
-    config.save(path, admin_context(lab))
+    config.save(path, replace(admin_context(lab), gateway=gateway))

@@ -1,6 +1,7 @@
 """The gateway of a lab: an address of the computer at which others reach the apiservers.
 
 It copies bytes between clients and the apiservers' unix sockets. TLS and authentication are the apiserver's.
+Clients that ask for the server name of the addon kube-api reach the addon instead.
 """
 
 from __future__ import annotations
@@ -17,8 +18,10 @@ import structlog
 from grpcwire.client.channel import ServerAddress
 from steersman import config
 from steersman.config import Context
+from steersman.rules.services import kube_api
 from steersman.server import logs
 
+from component_base import client_hello
 from host.errors import ClusterError
 from host.plan.cluster_settings import ClusterSettings
 from host.plan.common_flags import APISERVER_PORT, python
@@ -90,7 +93,8 @@ def programs(lab: Lab, settings: ClusterSettings) -> list[Program]:
     """Return the gateway, which runs in the computer's network."""
     if not settings.listen:
         return []
-    return [Program(PROGRAM, python("lab.gateway", settings.listen, *lab.sockets("apiserver").split(",")))]
+    addons = f"--kube-api={lab.sockets('kube-api')}"
+    return [Program(PROGRAM, python("lab.gateway", addons, settings.listen, *lab.sockets("apiserver").split(",")))]
 
 
 def write_configuration(lab: Lab, settings: ClusterSettings) -> None:
@@ -98,7 +102,9 @@ def write_configuration(lab: Lab, settings: ClusterSettings) -> None:
     lab.remote_config.unlink(missing_ok=True)
     if settings.listen:
         own = certificates.admin_context(lab)
-        config.save(lab.remote_config, replace(_inline(own), server=settings.listen, scheduler=""))
+        config.save(
+            lab.remote_config, replace(_inline(own), server=settings.listen, scheduler="", gateway=settings.listen)
+        )
 
 
 def _inline(context: Context) -> Context:
@@ -110,7 +116,8 @@ def _inline(context: Context) -> Context:
 class Gateway:
     """Copies each connection to the first server that accepts one."""
 
-    def __init__(self, servers: Sequence[str]) -> None:
+    def __init__(self, servers: Sequence[str], addons: Sequence[str] = ()) -> None:
+        self._addons = [ServerAddress.parse(addon).path for addon in addons]
         self._servers = [ServerAddress.parse(server).path for server in servers]
         self._free = asyncio.Semaphore(CONNECTIONS_MAX)
 
@@ -118,8 +125,13 @@ class Gateway:
         """Serve a connection until one side closes it."""
         try:
             async with self._free:
-                server_reader, server_writer = await self._connect()
+                hello = await _read_hello(reader)
+                if not hello:
+                    return
+                is_for_addon = self._addons and client_hello.server_name(hello) == kube_api.SERVER_NAME
+                server_reader, server_writer = await _connect(self._addons if is_for_addon else self._servers)
                 try:
+                    server_writer.write(hello)
                     copies = [
                         asyncio.create_task(_copy(reader, server_writer)),
                         asyncio.create_task(_copy(server_reader, writer)),
@@ -131,15 +143,26 @@ class Gateway:
                     server_writer.close()
         except OSError as error:
             # The client sees a closed connection and retries.
-            log.warning("no apiserver accepts connections", error=str(error))
+            log.warning("no server accepts connections", error=str(error))
         finally:
             writer.close()
 
-    async def _connect(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        for path in self._servers[:-1]:
-            with suppress(OSError):
-                return await asyncio.open_unix_connection(path, limit=CHUNK_BYTES)
-        return await asyncio.open_unix_connection(self._servers[-1], limit=CHUNK_BYTES)
+
+async def _read_hello(reader: asyncio.StreamReader) -> bytes:
+    """Return the first TLS record of a client; empty if it sends none in time."""
+    try:
+        async with asyncio.timeout(client_hello.HANDSHAKE_S):
+            header = await reader.readexactly(client_hello.RECORD_HEADER_BYTES)
+            return header + await reader.readexactly(max(0, client_hello.record_size(header) - len(header)))
+    except (asyncio.IncompleteReadError, OSError):
+        return b""
+
+
+async def _connect(paths: Sequence[str]) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    for path in paths[:-1]:
+        with suppress(OSError):
+            return await asyncio.open_unix_connection(path, limit=CHUNK_BYTES)
+    return await asyncio.open_unix_connection(paths[-1], limit=CHUNK_BYTES)
 
 
 async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -149,9 +172,11 @@ async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
             await writer.drain()
 
 
-async def _run(listen: str, servers: Sequence[str]) -> None:
+async def _run(listen: str, servers: Sequence[str], addons: Sequence[str]) -> None:
     address = ServerAddress.parse(listen)
-    server = await asyncio.start_server(Gateway(servers).serve, address.host, int(address.port), limit=CHUNK_BYTES)
+    server = await asyncio.start_server(
+        Gateway(servers, addons).serve, address.host, int(address.port), limit=CHUNK_BYTES
+    )
     async with server:
         await server.serve_forever()
 
@@ -161,11 +186,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m lab.gateway", description=__doc__)
     parser.add_argument("listen", metavar="HOST:PORT", help="address for clients")
     parser.add_argument("servers", nargs="+", metavar="unix:PATH", help="sockets of the apiservers")
+    parser.add_argument("--kube-api", default="", metavar="unix:PATH,...", help="sockets of the addon kube-api")
     parser.add_argument("--log-level", choices=logs.LEVELS, default="info", help="lowest level to log")
     arguments = parser.parse_args()
     logs.configure(PROGRAM, level=arguments.log_level)
     with suppress(KeyboardInterrupt):
-        asyncio.run(_run(arguments.listen, arguments.servers))
+        asyncio.run(_run(arguments.listen, arguments.servers, list(filter(None, arguments.kube_api.split(",")))))
 
 
 if __name__ == "__main__":

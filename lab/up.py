@@ -6,7 +6,7 @@ import asyncio
 import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -91,8 +91,8 @@ def bring_up(
                 start.restart_changed_services(changes)
                 start.import_images()
                 start.wait_until_ready(changes)
-    if changes or not _is_configured(lab, config):
-        certificates.write_admin(lab, config)
+    if changes or not _is_configured(lab, config, settings.listen):
+        certificates.write_admin(lab, config, settings.listen)
     return changes
 
 
@@ -230,8 +230,8 @@ class _Start:
             self._runner.run(readiness.all_ready(self._lab, [*self._started, *self._upgraded], self._since))
 
 
-def _is_configured(lab: Lab, config: Path) -> bool:
+def _is_configured(lab: Lab, config: Path, listen: str) -> bool:
     try:
-        return client_config.load(config, lab.name) == certificates.admin_context(lab)
+        return client_config.load(config, lab.name) == replace(certificates.admin_context(lab), gateway=listen)
     except client_config.ConfigError:
         return False

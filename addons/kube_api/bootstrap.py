@@ -44,6 +44,7 @@ class KubeApiSettings:
         certificate: the server's certificate.
         key: its key.
         apiserver: "host:port" of this machine's apiserver; empty: the first one of the configuration.
+        socket: a unix socket to listen at as well; None without one.
     """
 
     config: Path | None
@@ -51,6 +52,7 @@ class KubeApiSettings:
     certificate: Path
     key: Path
     apiserver: str = ""
+    socket: Path | None = None
 
 
 @asynccontextmanager
@@ -61,6 +63,7 @@ async def serving(
     *,
     tls: ssl.SSLContext | None,
     grpc_address: str = "",
+    unix_socket: Path | None = None,
     admits: Callable[[socket.socket], bool] = lambda _: True,
     background: Callable[[], Coroutine[Any, Any, None]] | None = None,
 ) -> AsyncIterator[Listener]:
@@ -77,11 +80,14 @@ async def serving(
         auto_decompress=False,
     )
     accepting = Listener(listening, server, tls=tls, grpc_address=grpc_address, admits=admits)
+    local = await listener.serve_unix(unix_socket, server, tls) if unix_socket is not None else None
     async with asyncio.TaskGroup() as group:
         tasks = [group.create_task(work()) for work in (accepting.run, definitions.run, background) if work is not None]
         try:
             yield accepting
         finally:
+            if local is not None:
+                local.close()
             for task in tasks:
                 task.cancel()
             await asyncio.wait(tasks)
@@ -106,7 +112,13 @@ async def serve(settings: KubeApiSettings, stop: asyncio.Event) -> None:
     async with (
         connect(context) as api,
         serving(
-            api, callers, listener.bind(settings.address), tls=tls, grpc_address=grpc_address, background=callers.run
+            api,
+            callers,
+            listener.bind(settings.address),
+            tls=tls,
+            grpc_address=grpc_address,
+            unix_socket=settings.socket,
+            background=callers.run,
         ),
     ):
         log.info("serving", address=settings.address)

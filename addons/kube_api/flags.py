@@ -23,6 +23,7 @@ def parser() -> argparse.ArgumentParser:
     flags.add_apiserver_flags(result)
     group = result.add_argument_group("serving")
     group.add_argument("--bind-address", default=":6445", metavar="HOST:PORT", help="address to serve HTTPS on")
+    group.add_argument("--socket", type=Path, metavar="PATH", help="unix socket to serve HTTPS on as well")
     group.add_argument("--tls-cert-file", type=Path, required=True, metavar="FILE", help="PEM server certificate")
     group.add_argument("--tls-private-key-file", type=Path, required=True, metavar="FILE", help="PEM private key")
     group.add_argument(
@@ -39,5 +40,5 @@ def settings_of(given: argparse.Namespace) -> KubeApiSettings:
     from addons.kube_api.bootstrap import KubeApiSettings
 
     return KubeApiSettings(
-        given.config, given.bind_address, given.tls_cert_file, given.tls_private_key_file, given.apiserver
+        given.config, given.bind_address, given.tls_cert_file, given.tls_private_key_file, given.apiserver, given.socket
     )

@@ -12,6 +12,7 @@ import ssl
 import time
 from collections.abc import Callable
 from contextlib import closing, suppress
+from pathlib import Path
 
 import structlog
 from grpcwire.server.connection_limits import ConnectionLimiter, max_connections
@@ -39,6 +40,18 @@ def bind(address: str) -> socket.socket:
         raise StartError(f"cannot listen at {address}: {error}") from error
     listening.setblocking(False)
     return listening
+
+
+async def serve_unix(
+    path: Path, serve_http: Callable[[], asyncio.Protocol], tls: ssl.SSLContext | None
+) -> asyncio.Server:
+    """Serve at a unix socket. Its client, the gateway of a lab, bounds the connections. Raises StartError."""
+    try:
+        return await asyncio.get_running_loop().create_unix_server(
+            serve_http, path, ssl=tls, ssl_handshake_timeout=HANDSHAKE_S if tls is not None else None
+        )
+    except OSError as error:
+        raise StartError(f"cannot listen at {path}: {error}") from error
 
 
 class _Watched(asyncio.Protocol):

@@ -95,6 +95,7 @@ def put(one: dict[str, Any], values: Mapping[str, str | None], *, embed: bool) -
         one.pop(f"{name}-data", None)
         if name == "server":
             one.pop("servers-from", None)
+            one.pop("gateway", None)
         if not value:
             continue
         if name in ("certificate-authority", "client-certificate", "client-key"):

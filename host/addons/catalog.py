@@ -98,6 +98,7 @@ def _kube_api(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
         "addons.kube_api",
         f"--config={identity.with_suffix('.config')}",
         f"--bind-address=:{kube_api.PORT}",
+        f"--socket={control.sockets / f'{kube_api.NAME}.sock'}",
         f"--apiserver={control.address}:{APISERVER_PORT}",
         f"--tls-cert-file={identity}",
         f"--tls-private-key-file={identity}",

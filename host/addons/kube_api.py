@@ -5,9 +5,11 @@ from __future__ import annotations
 from steersman.client import Api
 from steersman.core.v1 import Service, ServicePort
 from steersman.discovery.v1 import EndpointSlice
+from steersman.rules.services import kube_api
 from steersman.rules.services.kube_api import NAMESPACE, PORT_NAME, SERVICE
 
-NAME, PORT = "kube-api", 6445
+NAME = "kube-api"
+PORT = kube_api.PORT
 
 
 async def publish(api: Api, *, is_enabled: bool) -> None:

@@ -12,6 +12,7 @@
         token: ...                                         # instead of a certificate; or token-file: its path
         namespace: default
         servers-from: /etc/steersman/pki/nodeagent.config  # optional: also try the servers of this configuration
+        gateway: 192.0.2.10:6443                           # optional: the address of a lab for other people
 
 Without such a file, a program in a pod uses the pod's service account: token, CA and namespace are mounted, and
 environment variables contain the apiserver's address.
@@ -70,6 +71,7 @@ class Context:
         scheduler: address of the scheduler, for `steer why`; empty: not configured.
         namespace: default namespace.
         servers_from: another configuration, whose servers `load` adds if it can read them; None without one.
+        gateway: "host:port" at which other people reach a lab, for `steer users`; empty without one.
     """
 
     name: str
@@ -83,6 +85,7 @@ class Context:
     token_file: Path | None = None
     scheduler: str = ""
     servers_from: Path | None = None
+    gateway: str = ""
 
 
 def default_path() -> Path:
@@ -174,6 +177,7 @@ def _load(path: Path | None, context: str | None) -> Context:
         token_file=path.parent / str(entry["token-file"]) if entry.get("token-file") else None,
         servers_from=path.parent / str(entry["servers-from"]) if entry.get("servers-from") else None,
         scheduler=str(entry.get("scheduler") or ""),
+        gateway=str(entry.get("gateway") or ""),
         namespace=str(entry.get("namespace") or "default"),
     )
 
@@ -240,6 +244,8 @@ def save(path: Path, context: Context) -> None:
         entry["scheduler"] = context.scheduler
     if context.servers_from is not None:
         entry["servers-from"] = str(context.servers_from)
+    if context.gateway:
+        entry["gateway"] = context.gateway
     entry["namespace"] = context.namespace
     document.setdefault("contexts", {})[context.name] = entry
     document["current-context"] = context.name

@@ -5,6 +5,9 @@ from __future__ import annotations
 from steersman.core.v1 import Service
 
 NAMESPACE, SERVICE, PORT_NAME = "default", "kubernetes", "https"
+PORT = 6445
+# The addon's certificate has this name and the apiserver's does not, so a lab's gateway routes by it.
+SERVER_NAME = "kubernetes.default.svc.cluster.local"
 REMEDY = "steer addons enable kube-api"
 
 
