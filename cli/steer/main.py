@@ -67,6 +67,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "undo": ("undo", "Bring back deleted objects, or take back changes"),
     "uninstall": ("uninstall", "Delete releases with all their objects"),
     "upgrade": ("upgrade", "Upgrade a release to another chart or other values"),
+    "users": ("users", "Add, list and remove the people who use the cluster"),
     "version": ("version", "Print client and server versions"),
     "wait": ("wait", "Wait for a condition of objects"),
     "why": ("why", "Explain why an object is pending, failing or not ready"),
@@ -126,7 +127,7 @@ SECTIONS: dict[str, tuple[str, ...]] = {
     "Manage Helm charts": ("install", "upgrade", "rollback", "uninstall", "list", "history"),
     "Maintain a cluster": (
         *("cluster-info", "addons", "backup", "restore", "store"),
-        *("cordon", "uncordon", "drain", "taint", "certificate", "auth"),
+        *("cordon", "uncordon", "drain", "taint", "certificate", "users", "auth"),
     ),
     "Use the API": ("api", "api-resources", "api-versions", "kubeconfig", "proxy"),
     "Configure steer": ("config", "completion", "version"),

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
+import base64
 import socket
+import ssl
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
+import aiohttp
 import pytest
+import yaml
 
 from tests.e2e.cluster import World, world
+from tests.support.eventually import eventually_sync
 from tests.support.steer_command import run_steer
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e]
@@ -26,6 +33,24 @@ def listening() -> Iterator[tuple[World, str]]:
         yield made, address
 
 
+def check_files_of_a_person(made: World, directory: Path) -> None:
+    made.steer("users", "add", "ann", "--role", "view", "--own-namespace", "--directory", str(directory))
+    eventually_sync(lambda: run_steer(directory / "ann.config", "get", "pods").code == 0, 30)
+    made.steer("addons", "enable", "kube-api")
+    kubeconfig = yaml.safe_load((directory / "ann.kubeconfig").read_text())
+    cluster = kubeconfig["clusters"][0]["cluster"]
+    tls = ssl.create_default_context(cadata=base64.b64decode(cluster["certificate-authority-data"]).decode())
+    headers = {"Authorization": f"Bearer {kubeconfig['users'][0]['user']['token']}"}
+
+    async def status(path):
+        with suppress(aiohttp.ClientConnectionError):
+            async with aiohttp.ClientSession(cluster["server"], headers=headers) as client:
+                return (await client.get(path, ssl=tls, server_hostname=cluster["tls-server-name"])).status
+
+    eventually_sync(lambda: asyncio.run(status("/api/v1/namespaces/ann/pods")) == 200, 60)
+    assert asyncio.run(status("/api/v1/pods")) == 403
+
+
 def test_a_copy_of_the_configuration_is_all_that_another_computer_needs(
     listening: tuple[World, str], tmp_path: Path
 ) -> None:
@@ -36,6 +61,7 @@ def test_a_copy_of_the_configuration_is_all_that_another_computer_needs(
     assert str(made.folder) not in copy.read_text()
     done = run_steer(copy, "get", "nodes", "-o", "name")
     assert (done.code, done.out) == (0, "node/n1\n"), done.err
+    check_files_of_a_person(made, tmp_path)
     # The address stays, also over commands that do not name it.
     made.up()
     assert run_steer(copy, "get", "nodes", "-o", "name").code == 0

@@ -6,11 +6,9 @@ import asyncio
 import ssl
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass
-from ipaddress import ip_address
-from urllib.parse import urlsplit
 
-from steer.errors import USAGE, CommandError
+from steer.errors import CommandError
+from steer.flags.host_port import HostPort
 from steersman.client import Api
 from steersman.config import Context
 from steersman.rules.services import kube_api
@@ -20,17 +18,6 @@ HANDSHAKE_TIMEOUT_S = 10.0
 ATTEMPTS = 15
 RETRY_S = 1.0
 _UNIX = "unix:"
-
-
-@dataclass(frozen=True)
-class HostPort:
-    """A TCP address."""
-
-    host: str
-    port: int
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
 async def find(api: Api, context: Context, authority: bytes, given: str) -> HostPort:
@@ -46,35 +33,17 @@ async def find(api: Api, context: Context, authority: bytes, given: str) -> Host
     if not port:
         raise CommandError(f"kubectl on other machines needs the addon kube-api, which is off; run: {kube_api.REMEDY}")
     servers = context.server.split(",")
-    addons = [HostPort(_parse(each, port).host, port) for each in servers if not each.startswith(_UNIX)]
+    addons = [HostPort(HostPort.parse(each, port).host, port) for each in servers if not each.startswith(_UNIX)]
     # The socket of a lab leads to an apiserver, whose certificate has the same addresses.
     routes: list[HostPort | str] = [*addons, *(each.removeprefix(_UNIX) for each in servers if each.startswith(_UNIX))]
     if given:
-        address = _parse(given, port)
+        address = HostPort.parse(given, port)
         return await _first_certified([address], [*routes, address] if addons else routes, authority)
     advertised = [HostPort(host, port) for each in endpoints.endpoints for host in each.addresses]
-    candidates = [each for each in dict.fromkeys([*addons, *advertised]) if not _is_loopback(each.host)]
+    candidates = [each for each in dict.fromkeys([*addons, *advertised]) if not each.is_loopback]
     if not candidates:
         raise CommandError("the control plane has only loopback addresses; name another one with --server")
     return await _first_certified(candidates, routes, authority)
-
-
-def _parse(text: str, default_port: int) -> HostPort:
-    invalid = CommandError(f"invalid server {text!r}; expected HOST or HOST:PORT, with IPv6 in brackets", USAGE)
-    try:
-        url = urlsplit("//" + text.removeprefix("https://").removesuffix("/"))
-        if not url.hostname or url.path or url.username:
-            raise invalid
-        return HostPort(url.hostname.encode("idna").decode(), url.port or default_port)
-    except ValueError:
-        raise invalid from None
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
 
 
 async def _first_certified(

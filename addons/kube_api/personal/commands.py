@@ -10,6 +10,7 @@ import click
 from steer import session
 from steer.errors import USAGE, CommandError
 from steer.flags.params import Command
+from steer.kubectl_config import self_contained
 
 if TYPE_CHECKING:
     from steersman.client import Api
@@ -108,7 +109,7 @@ def _write_for_other(ctx: click.Context, file: str, grant: Grant, server: str) -
             raise CommandError(f"context {context.name} has no certificate authority; choose another with --context")
         url = f"https://{await address.find(api, context, authority, server)}"
         async with granted(api, grant) as token:
-            content = files.self_contained(f"{grant.name}@{context.name}", url, authority, token, context.namespace)
+            content = self_contained(f"{grant.name}@{context.name}", url, authority, token, context.namespace)
             if file == "-":
                 click.echo(dump([content]), nl=False)
             else:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import hashlib
 import os
 import secrets
@@ -10,9 +9,9 @@ import socket
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
 
 from steer.errors import CommandError
+from steer.kubectl_config import Kubeconfig, one_context
 from steersman._base import atomic_file
 from steersman._yaml.text import SyntaxProblem, UnreadableText, dump, load_file
 from steersman.config import Context
@@ -24,8 +23,6 @@ from addons.kube_api.personal.profile import HOST, Profile
 # Below the ports that the kernel gives to outgoing connections, and below node ports.
 PORTS = range(20_000, 30_000)
 _SECTIONS = ("clusters", "users", "contexts")
-
-Kubeconfig = dict[str, Any]
 
 
 def default_path() -> Path:
@@ -70,24 +67,7 @@ def entries(profile: Profile, context: Context) -> Kubeconfig:
         "interactiveMode": "Never",
     }
     cluster = {"server": f"https://{HOST}:{profile.port}", "certificate-authority": str(profile.authority)}
-    return _one_context(name, cluster, {"exec": plugin}, context.namespace)
-
-
-def self_contained(name: str, server: str, authority: bytes, token: str, namespace: str) -> Kubeconfig:
-    """Return a kubeconfig that needs no other file or program."""
-    cluster = {"server": server, "certificate-authority-data": base64.b64encode(authority).decode()}
-    return _one_context(name, cluster, {"token": token}, namespace)
-
-
-def _one_context(name: str, cluster: dict[str, str], user: dict[str, object], namespace: str) -> Kubeconfig:
-    return {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "clusters": [{"name": name, "cluster": cluster}],
-        "users": [{"name": name, "user": user}],
-        "contexts": [{"name": name, "context": {"cluster": name, "user": name, "namespace": namespace}}],
-        "current-context": name,
-    }
+    return one_context(name, cluster, {"exec": plugin}, context.namespace)
 
 
 def merge_into(path: Path, own: Kubeconfig) -> None:

@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 from steersman.history.v1.history_pb2 import Change
 
+from steer.users import USER_PREFIX
+
 NAMESPACES, CLAIMS = "namespaces", "persistentvolumeclaims"
 DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io"
 STATEFUL_SETS = "statefulsets.apps"
@@ -75,7 +77,7 @@ def probable_dependents(changes: Sequence[Change], deletions: Sequence[Change]) 
 
 
 def _is_cleanup(change: Change) -> bool:
-    is_by_operator = change.user.startswith("system:serviceaccount:")
+    is_by_operator = change.user.startswith("system:serviceaccount:") and not change.user.startswith(USER_PREFIX)
     if change.owner_uids:
         return change.resource in (CLAIMS, SECRETS, STATEFUL_SETS) and (change.is_automatic or is_by_operator)
     return change.resource == CLAIMS and is_by_operator
