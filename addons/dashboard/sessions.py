@@ -25,6 +25,7 @@ from steer.dashboard.data.live_kinds import LiveKinds
 from steer.dashboard.methods import Method, methods
 from steer.dashboard.responses import response
 from steer.dashboard.server import Access, is_equal
+from steer.users import USER_PREFIX
 from steersman import auth_reviews, errors
 from steersman.authentication.v1 import SelfSubjectReview
 from steersman.client import Api, connect
@@ -41,6 +42,7 @@ log = structlog.get_logger(__name__)
 COOKIE = "__Host-steersman"
 ATTRIBUTES = "Path=/; Secure; HttpOnly; SameSite=Strict"
 LOG_IN = "log in"
+ACCESS_ENDED = "log in: access ended"
 ACCOUNT = "system:serviceaccount:"
 # Sessions of one user, of whom the oldest ends, and of all.
 USER_SESSIONS_MAX, SESSIONS_MAX = 5, 100
@@ -77,9 +79,9 @@ class Session:
     used: float = 0.0
     check: asyncio.Task[None] | None = None
 
-    async def close(self) -> None:
+    async def close(self, reason: str = LOG_IN) -> None:
         """Close the pages, the watches and the connection to the apiserver."""
-        await asyncio.gather(*(page.close(CloseCode.POLICY_VIOLATION, LOG_IN) for page in self.pages))
+        await asyncio.gather(*(page.close(CloseCode.POLICY_VIOLATION, reason) for page in self.pages))
         await self.live.close()
         await self.api.close()
 
@@ -141,6 +143,7 @@ class Sessions(Access):
             except (errors.ApiError, TimeoutError) as error:
                 log.warning("login not checked", error=str(error) or "no answer from the apiserver")
                 return response(HTTPStatus.SERVICE_UNAVAILABLE, "the apiserver does not answer\n")
+        api.namespace = _first_namespace(user, request) or api.namespace
         return await self._begin(user, api, client)
 
     async def _connect(self, token: str) -> tuple[str, Api]:
@@ -159,9 +162,6 @@ class Sessions(Access):
         if len(self._sessions) >= SESSIONS_MAX:
             await api.close()
             return response(HTTPStatus.SERVICE_UNAVAILABLE, "too many users have logged in\n")
-        if user.startswith(ACCOUNT):
-            # The one that its rights are most likely for.
-            api.namespace = user.removeprefix(ACCOUNT).partition(":")[0]
         live, now = LiveKinds(api), asyncio.get_running_loop().time()
         session = Session(user, api, live, methods(api, live, self._context.name), now, used=now)
         name = secrets.token_urlsafe(32)
@@ -192,18 +192,18 @@ class Sessions(Access):
             try:
                 await _user_of(session.api)
             except errors.Unauthenticated:
-                return await self._end(name, "its token, which is no longer valid")
+                return await self._end(name, "its token, which is no longer valid", ACCESS_ENDED)
             except (errors.ApiError, TimeoutError):
                 continue
 
-    async def _end(self, name: str, reason: str) -> None:
+    async def _end(self, name: str, reason: str, told_to_pages: str = LOG_IN) -> None:
         session = self._sessions.pop(name, None)
         if session is None:
             return
         log.info("session ended", user=session.user, reason=reason)
         if session.check is not None and session.check is not asyncio.current_task():
             session.check.cancel()
-        await session.close()
+        await session.close(told_to_pages)
 
     async def close(self) -> None:
         """End all sessions."""
@@ -214,6 +214,15 @@ class Sessions(Access):
 async def _user_of(api: Api) -> str:
     async with asyncio.timeout(ANSWER_S):
         return str((await auth_reviews.ask(api, SelfSubjectReview())).status.user_info.username)
+
+
+def _first_namespace(user: str, request: Request) -> str:
+    """Return the namespace in the user's file, or else the one in which the user most likely has a role."""
+    if named := request.headers.get_all("X-Namespace"):
+        return named[0]
+    if user.startswith(USER_PREFIX):
+        return user.removeprefix(USER_PREFIX)
+    return user.removeprefix(ACCOUNT).partition(":")[0] if user.startswith(ACCOUNT) else ""
 
 
 def _bearer(request: Request) -> str:

@@ -17,13 +17,12 @@ from steer.flags.params import DURATION, Command
 from steer.output import printers
 from steer.output.confirmation import confirm
 from steer.output.results import print_note
-from steer.undo.selection import CLAIMS, NAMESPACES, ObjectKey
+from steer.undo.selection import NAMESPACES, ObjectKey
 
 if TYPE_CHECKING:
     from steersman.client import Api
     from steersman.history.v1.history_pb2 import Change
 
-    from steer.undo.plan import Step
 
 EPILOG = """\b
 Examples:
@@ -33,7 +32,6 @@ Examples:
   steer undo 41 45-48                 take back changes by their numbers
   steer undo --purge secret/token     remove its earlier versions from the history
 """
-_GAP = "the store did not take all changes since then, so objects may be missing"
 _NUMBERS = re.compile(r"([1-9][0-9]{0,15})(?:-([1-9][0-9]{0,15}))?")
 
 
@@ -173,8 +171,7 @@ async def _named_changes(api: Api, words: Sequence[str]) -> list[Change]:
 
 async def _undo(api: Api, words: Sequence[str], options: _Options) -> int:
     from steer.backups import in_place
-    from steer.undo import plan, report, volumes
-    from steer.undo.executor import execute
+    from steer.undo import proposal, report
     from steer.undo.fact_reader import FactReader
 
     named = await _named_changes(api, words)
@@ -182,54 +179,30 @@ async def _undo(api: Api, words: Sequence[str], options: _Options) -> int:
     if replaced := in_place.replaced_claims(facts):
         await in_place.undo(api, replaced, yes=options.yes, dry_run=options.dry_run)
         return 0
-    steps = plan.plan(facts)
     now = datetime.now(UTC)
-    notes = {
-        step.key: volumes.forecast(
-            step, await volumes.read_volume(api, step), await volumes.read_driver(api, step), now.timestamp()
-        )
-        for step in steps
-        if step.action == plan.RESTORE and step.key.resource == CLAIMS
-    }
-    printers.write("\n".join([*(report.heading(change, now) for change in named), "", report.plan_table(steps, notes)]))
-    conflicts = sum(step.action == plan.CONFLICT for step in steps)
-    writes = sum(step.action in (plan.RESTORE, plan.REVERT) for step in steps)
-    if conflicts and not (options.skip_conflicts and conflicts < len(steps)):
-        advice = "; --skip-conflicts undoes the rest" if writes else ""
-        raise CommandError(f"nothing was changed: {_objects(conflicts)} cannot be undone{advice}")
+    planned = await proposal.propose(api, facts, now)
+    printers.write("\n".join([*(report.heading(change, now) for change in named), "", planned.table]))
+    if planned.conflicts and not (options.skip_conflicts and planned.conflicts < len(planned.steps)):
+        advice = "; --skip-conflicts undoes the rest" if planned.writes else ""
+        raise CommandError(f"nothing was changed: {_objects(planned.conflicts)} cannot be undone{advice}")
     if facts.has_gap:
-        print_note(f"warning: {_GAP}")
+        print_note(f"warning: {proposal.GAP}")
     if options.dry_run:
         return 0
-    if writes:
+    if planned.writes:
         printers.write("")
-        confirm(f"Write {_objects(writes)}?", yes=options.yes)
-    problems = await execute(api, steps, lambda step, verb: printers.write(f"{step.key} {verb}"))
-    for key, problem in problems.items():
+        confirm(f"Write {_objects(planned.writes)}?", yes=options.yes)
+    outcome = await proposal.carry_out(api, planned.steps, options.timeout_s, printers.write, print_note)
+    for key, problem in outcome.problems.items():
         print_error(f"{key}: {problem}")
-    has_data = await _report_volumes(api, [step for step in steps if step.key not in problems], options.timeout_s)
-    if problems:
-        raise CommandError(f"{_objects(len(problems))} did not come back as before; the same command tries again")
+    if outcome.problems:
+        raise CommandError(
+            f"{_objects(len(outcome.problems))} did not come back as before; the same command tries again"
+        )
     if facts.has_gap:
-        raise CommandError(f"{_GAP}; compare the result with your manifests")
-    return 0 if has_data else FAILED
+        raise CommandError(f"{proposal.GAP}; compare the result with your manifests")
+    return 0 if outcome.has_data else FAILED
 
 
 def _objects(count: int) -> str:
     return "1 object" if count == 1 else f"{count} objects"
-
-
-async def _report_volumes(api: Api, steps: Sequence[Step], timeout_s: float) -> bool:
-    """Print what became of each claim's data, and return whether all have it."""
-    import asyncio
-
-    from steer.undo import volumes
-
-    deadline_s = asyncio.get_running_loop().time() + timeout_s
-    has_data = True
-    for step in steps:
-        if step.past.change.is_deletion and volumes.expects_data(step):
-            is_bound, text = await volumes.outcome(api, step, deadline_s)
-            printers.write(printers.escape_controls(f"{step.key} {text}"))
-            has_data &= is_bound
-    return has_data

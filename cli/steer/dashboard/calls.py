@@ -5,7 +5,8 @@ A browser opens few connections to a server, and a page has many streams, so all
     page:    {"call": 7, "method": "Table", "request": {...}}      or   {"call": 7, "cancel": true}
     server:  {"call": 7, "response": {...}}, ..., {"call": 7, "end": true}   or   {"call": 7, "error": "..."}
 
-Requests and responses are the messages of steersman.dashboard.v1.Dashboard in protobuf's JSON form.
+Requests and responses are the messages of steersman.dashboard.v1.Dashboard in protobuf's JSON form. An error has
+`"accessEnded": true` if the apiserver no longer accepts the credentials.
 """
 
 from __future__ import annotations
@@ -16,8 +17,10 @@ from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
 from contextlib import aclosing
 from functools import partial
 from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
 
 from google.protobuf import json_format
+from steersman import errors
 
 from steer.dashboard.methods import Method
 from steer.errors import describe_error
@@ -33,6 +36,7 @@ Send = Callable[[str], Awaitable[None]]
 async def serve(received: AsyncIterable[str | bytes], send: Send, methods: Mapping[str, Method]) -> None:
     """Serve the calls of a page until it is closed."""
     running: dict[int, asyncio.Task[None]] = {}
+    cancellable: WeakSet[asyncio.Task[None]] = WeakSet()
     try:
         async for text in received:
             message = _parse(text)
@@ -40,9 +44,8 @@ async def serve(received: AsyncIterable[str | bytes], send: Send, methods: Mappi
             if message is None or not isinstance(number, int):
                 return
             if message.get("cancel"):
-                task = running.pop(number, None)
-                if task is not None:
-                    task.cancel()
+                if running.get(number) in cancellable:
+                    running.pop(number).cancel()
                 continue
             method = methods.get(str(message.get("method")))
             if number in running or len(running) >= CALLS_MAX or method is None:
@@ -51,11 +54,12 @@ async def serve(received: AsyncIterable[str | bytes], send: Send, methods: Mappi
                 continue
             task = running[number] = asyncio.create_task(_call(number, method, message.get("request") or {}, send))
             task.add_done_callback(partial(_forget, running, number))
+            if method.is_cancellable:
+                cancellable.add(task)
     finally:
-        tasks = list(running.values())
-        for task in tasks:
+        for task in cancellable:
             task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await asyncio.gather(*running.values(), return_exceptions=True)
 
 
 def _forget(running: dict[int, asyncio.Task[None]], number: int, _task: asyncio.Task[None]) -> None:
@@ -84,6 +88,8 @@ async def _call(number: int, method: Method, data: Any, send: Send) -> None:
                     await respond(response)
     except json_format.ParseError as error:
         await send(json.dumps({"call": number, "error": f"invalid request: {error}"}))
+    except errors.Unauthenticated as error:
+        await send(json.dumps({"call": number, "error": error.message, "accessEnded": True}))
     except ConnectionError:
         return
     except Exception as error:

@@ -11,17 +11,22 @@ from google.protobuf.message import Message
 from steersman.client import Api
 from steersman.dashboard import v1
 
+from steer.dashboard.actions import creation, permissions, undo
 from steer.dashboard.data import cluster, containers, network, nodes, object_pages, overview, storage, tables, workloads
 from steer.dashboard.data.live_kinds import LiveKinds
 
 
 @dataclass(frozen=True)
 class Method:
-    """A method: the class of its requests, and the function for one response or for a stream."""
+    """A method: the class of its requests, and the function for one response or for a stream.
+
+    A method that writes several objects is not cancellable: it runs to its end even if its page is closed.
+    """
 
     request: type[Message]
     unary: Callable[[Any], Awaitable[Message]] | None = None
     stream: Callable[[Any], AsyncIterator[Message]] | None = None
+    is_cancellable: bool = True
 
 
 def methods(api: Api, live: LiveKinds, context_name: str, namespace: str = "") -> dict[str, Method]:
@@ -55,6 +60,12 @@ def methods(api: Api, live: LiveKinds, context_name: str, namespace: str = "") -
         "Scale": Method(v1.ScaleRequest, unary=partial(pages.scale, api)),
         "Restart": Method(v1.ObjectRequest, unary=partial(pages.restart, api)),
         "Delete": Method(v1.ObjectRequest, unary=partial(pages.delete, api)),
+        "Permissions": Method(v1.ObjectRequest, unary=partial(permissions.permissions, api)),
+        "ReadableKinds": Method(v1.SummaryRequest, unary=partial(permissions.readable_kinds, api)),
+        "Template": Method(v1.ObjectRequest, unary=creation.template),
+        "CreateObjects": Method(v1.CreateObjectsRequest, unary=partial(creation.create, api), is_cancellable=False),
+        "Changes": Method(v1.ObjectRequest, unary=partial(undo.changes, api)),
+        "Undo": Method(v1.UndoRequest, unary=partial(undo.undo, api), is_cancellable=False),
         "Logs": Method(v1.LogsRequest, stream=partial(containers.logs, api)),
         "Exec": Method(v1.ExecRequest, stream=partial(containers.execute, api)),
         "Usage": Method(v1.UsageRequest, stream=partial(containers.usage, api)),

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
     from steersman.client import Api
 
 
-async def execute(api: Api, steps: Sequence[Step], report: Callable[[Step, str], None]) -> dict[ObjectKey, str]:
+async def execute(
+    api: Api, steps: Sequence[Step], report: Callable[[Step, str], None], warn: Callable[[str], None] = print_note
+) -> dict[ObjectKey, str]:
     """Write the objects, and call `report` with each written step and a verb. Return how objects still differ."""
     problems = {step.key: step.note for step in steps if step.action == LOST}
     restored = {step.past.change.uid: step for step in steps if step.action == RESTORE or _is_unfinished(step)}
@@ -40,7 +42,7 @@ async def execute(api: Api, steps: Sequence[Step], report: Callable[[Step, str],
     for obj in objects:
         key = restored[obj.uid].key
         for warning in obj.warnings:
-            print_note(f"warning: {key}: {warning}")
+            warn(f"warning: {key}: {warning}")
         if obj.problems:
             problems[key] = "; ".join(obj.problems)
         if has_data(obj.saved) and not obj.is_created:

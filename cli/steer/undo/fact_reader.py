@@ -9,9 +9,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from steersman import auth_reviews, errors, kinds
+from steersman import errors, kinds
 from steersman.apiextensions.v1 import CustomResourceDefinition
-from steersman.authorization.v1.self_subject_access_review_pb2 import SelfSubjectAccessReview
 from steersman.custom_resources.kind import kinds_of, versions_of
 from steersman.history.v1.history_pb2 import Change, ListChangesRequest, Versions
 from steersman.messages import codec
@@ -20,6 +19,7 @@ from steersman.rules.recreation.fields import is_same
 from steersman.rules.recreation.manifest import has_finished, pod_template
 
 from steer.errors import CommandError
+from steer.permissions import is_allowed
 from steer.undo import history_client, selection
 from steer.undo.plan import Facts, PastChange, parents_of
 from steer.undo.reversal import Manifest
@@ -190,11 +190,7 @@ class FactReader:
             # Rules cannot allow creates by name.
             asked = (verb, key._replace(name="") if change.is_deletion else key)
             if asked not in decided:
-                review = SelfSubjectAccessReview()
-                attributes = review.spec.resource_attributes
-                attributes.resource, _, attributes.group = key.resource.partition(".")
-                attributes.verb, attributes.namespace, attributes.name = verb, key.namespace, asked[1].name
-                decided[asked] = (await auth_reviews.ask(self._api, review)).status.allowed
+                decided[asked] = await is_allowed(self._api, verb, *asked[1])
             if not decided[asked]:
                 denied.add((verb, key))
         return frozenset(denied)

@@ -212,6 +212,7 @@ class Informer(Generic[M]):
         self._clock = clock or current_clock()
         self.shared: SharedObjects[M] = SharedObjects()
         self._handlers: builtins.list[Handler[M]] = []
+        self._error_handlers: builtins.list[Callable[[errors.ApiError], None]] = []
         self._synced = asyncio.Event()
         self._listed: set[Key] | None = None
         self.resource_version = ""
@@ -221,6 +222,10 @@ class Informer(Generic[M]):
     def kind(self) -> Kind:
         """The kind of its objects."""
         return self._client.kind
+
+    def on_watch_error(self, handler: Callable[[errors.ApiError], None]) -> None:
+        """Call `handler(error)` whenever a failed watch cannot be opened again. The informer keeps retrying."""
+        self._error_handlers.append(handler)
 
     def on_change(self, handler: Handler[M]) -> None:
         """Call `handler(old, new)` on every change; old is None for a new object, new is None for a deleted one.
@@ -304,6 +309,8 @@ class Informer(Generic[M]):
                 if resumed:
                     continue
             except errors.ApiError as error:
+                for handler in self._error_handlers if has_failed else ():
+                    handler(error)
                 has_failed = True
                 log.warning(
                     "watch failed, retrying", kind=self._client.kind.kind, error=error.message, code=error.code.name

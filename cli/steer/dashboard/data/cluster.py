@@ -49,7 +49,7 @@ async def cluster(api: Api, name: str, namespace: str) -> ClusterResponse:
         namespace: the namespace that was asked for; empty: none.
     """
     user, version, custom, found = await asyncio.gather(
-        auth_reviews.ask(api, SelfSubjectReview()), versions.of_server(api), _custom_kinds(api), _namespaces(api)
+        auth_reviews.ask(api, SelfSubjectReview()), versions.of_server(api), custom_kinds(api), _namespaces(api)
     )
     sections = {resource: section for section, resources in SECTIONS.items() for resource in resources}
     order = {resource: number for number, resource in enumerate(sections)}
@@ -77,7 +77,7 @@ async def cluster(api: Api, name: str, namespace: str) -> ClusterResponse:
     )
 
 
-async def _custom_kinds(api: Api) -> list[CustomKind]:
+async def custom_kinds(api: Api) -> list[CustomKind]:
     """Return the preferred version of each custom kind. All versions have the same objects."""
     try:
         found = await discovery.load(api)

@@ -58,6 +58,12 @@ class Changes:
         self.derived = derived
         self._changed: dict[Key, None] = dict.fromkeys(self.objects.keys())
         self._waiting = asyncio.Event()
+        self._refusal: errors.ApiError | None = None
+
+    def refuse(self, error: errors.ApiError) -> None:
+        """Let `wait` raise an error, because the user has lost access."""
+        self._refusal = error
+        self._waiting.set()
 
     def add(self, key: Key) -> None:
         """Record a change."""
@@ -71,8 +77,11 @@ class Changes:
         return found
 
     async def wait(self) -> None:
-        """Wait for a change, and briefly for others."""
-        await self._waiting.wait()
+        """Wait for a change, and briefly for others. Raises ApiError if the user has lost access."""
+        if self._refusal is None:
+            await self._waiting.wait()
+        if self._refusal is not None:
+            raise self._refusal
         await asyncio.sleep(PAUSE_S)
 
 
@@ -85,7 +94,26 @@ class _Followed:
         self.derived = Derived()
         self.end: asyncio.TimerHandle | None = None
         self.task = asyncio.create_task(informer.run(), name=f"watch {informer.kind.plural}")
+        self.refusal: errors.ApiError | None = None
         informer.on_change(self._changed)
+        informer.on_watch_error(self._failed)
+
+    def _failed(self, error: errors.ApiError) -> None:
+        if isinstance(error, errors.Forbidden | errors.Unauthenticated):
+            self.refusal = error
+            self.task.cancel()
+            for each in self.users:
+                each.refuse(error)
+
+    async def synced(self) -> None:
+        """Wait for the objects. Raises ApiError if the user may not watch them."""
+        waiting = asyncio.ensure_future(self.informer.synced())
+        try:
+            await asyncio.wait({waiting, self.task}, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            waiting.cancel()
+        if self.refusal is not None:
+            raise self.refusal
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         key = key_of(new if new is not None else old)
@@ -110,7 +138,7 @@ class LiveKinds:
         """
         key = kind.service, await self._readable_place(kind, namespace if kind.namespaced else "")
         followed = self._followed.get(key)
-        if followed is None:
+        if followed is None or followed.refusal is not None:
             followed = _Followed(Informer(self._api.resource(kind), namespace=key[1]))
             self._followed[key] = followed
         if followed.end is not None:
@@ -119,19 +147,18 @@ class LiveKinds:
         changes = Changes(followed.informer, followed.derived)
         followed.users.add(changes)
         try:
-            await followed.informer.synced()
+            await followed.synced()
             yield changes
         finally:
             followed.users.discard(changes)
             if not followed.users:
                 loop = asyncio.get_running_loop()
-                followed.end = loop.call_later(KEPT_S, self._stop, key)
+                followed.end = loop.call_later(KEPT_S, self._stop, key, followed)
 
     async def _readable_place(self, kind: Kind, namespace: str) -> str:
         """Return the namespace whose watch has the wanted objects: the same, or "" if all are watched already.
 
-        The right is checked each time. It may have been revoked since the watch began, and without it an informer would
-        try again for ever.
+        The permission is checked each time, because it may have been revoked since the watch began.
 
         Raises:
             ApiError: the user may not list the objects.
@@ -174,18 +201,17 @@ class LiveKinds:
         discovery.update(None, definition)
         return bool(discovery.preferred_kinds(definition))
 
-    def _stop(self, key: tuple[str, str]) -> None:
-        followed = self._followed.pop(key, None)
-        if followed is not None:
-            followed.task.cancel()
+    def _stop(self, key: tuple[str, str], followed: _Followed) -> None:
+        followed.task.cancel()
+        if self._followed.get(key) is followed:
+            del self._followed[key]
 
     async def close(self) -> None:
         """End all watches."""
-        for key in list(self._followed):
-            followed = self._followed[key]
+        for key, followed in list(self._followed.items()):
             if followed.end is not None:
                 followed.end.cancel()
-            self._stop(key)
+            self._stop(key, followed)
             with suppress(asyncio.CancelledError):
                 await followed.task
 
@@ -194,7 +220,8 @@ async def any_change(followed: Iterable[Changes], timeout_s: float | None = None
     """Wait until an object of any kind changes, then briefly for other changes."""
     waiting = [asyncio.ensure_future(each.wait()) for each in followed]
     try:
-        await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED, timeout=timeout_s)
+        done, _ = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED, timeout=timeout_s)
+        await asyncio.gather(*done)
     finally:
         for each in waiting:
             each.cancel()

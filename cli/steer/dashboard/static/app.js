@@ -2,8 +2,10 @@
 
 import { Connection } from "./connection.js";
 import { fill, h } from "./dom.js";
-import { plural, problem } from "./format.js";
+import { plural, problem, userName } from "./format.js";
 import { Namespaces } from "./namespaces.js";
+import { changes } from "./pages/changes.js";
+import { create } from "./pages/create.js";
 import { list } from "./pages/list.js";
 import { login, logout } from "./pages/login.js";
 import { network } from "./pages/network.js";
@@ -14,12 +16,13 @@ import { storage } from "./pages/storage.js";
 import { workloads } from "./pages/workloads.js";
 import { palette } from "./palette.js";
 
-const PAGES = { overview, workloads, network, storage, nodes, list, object: objectPage };
+const PAGES = { overview, workloads, network, storage, nodes, list, changes, create, object: objectPage };
 // Sections of the menu, most of them with a page of their own.
 const SECTIONS = { Workloads: "workloads", Network: "network", Storage: "storage", Cluster: "nodes", Configuration: "" };
+const ENDED = "Your access has ended";
 
 const main = h("main"), links = h("div");
-const namespaces = new Namespaces(() => show());
+const namespaces = new Namespaces(() => { hideUnreadable(); show(); });
 const user = h("span", { class: "quiet user" });
 const logoutButton = h("button", { onclick: logout }, "Log out");
 const menu = h("nav", { class: "side", id: "menu" },
@@ -33,8 +36,10 @@ const top = h("div", { class: "top" },
   h("button", { "aria-label": "Light or dark", title: "Light or dark", onclick: changeTheme }, "◐"));
 document.body.append(menu, h("div", { class: "content" }, top, main));
 
-const context = { connection: null, cluster: { kinds: [], namespaces: [] }, get namespace() { return namespaces.current; } };
+const context = { connection: null, reload: show, cluster: { kinds: [], namespaces: [] }, get namespace() { return namespaces.current; } };
 let page = null;
+// Why the last session ended, if not by a logout.
+let notice = "";
 
 function changeTheme() {
   const isDark = getComputedStyle(document.documentElement).colorScheme === "dark";
@@ -43,6 +48,7 @@ function changeTheme() {
 if (localStorage.theme) document.documentElement.dataset.theme = localStorage.theme;
 
 function show() {
+  if (document.body.classList.contains("guest")) return;
   const [name, ...rest] = location.hash.replace(/^#\//, "").split("/").map(decodeURIComponent);
   page?.close();
   menu.classList.remove("open");
@@ -60,13 +66,25 @@ function drawMenu(cluster) {
   const others = cluster.kinds.filter((kind) => !kind.section && !kind.custom), custom = cluster.kinds.filter((kind) => !kind.section && kind.custom);
   fill(links,
     h("a", { href: "#/overview" }, "Overview"),
+    h("a", { href: "#/changes" }, "Changes"),
     Object.entries(SECTIONS).map(([section, name]) => [
       name ? h("a", { class: "main", href: `#/${name}` }, name === "nodes" ? "Nodes" : section) : h("h2", {}, section),
       cluster.kinds.filter((kind) => kind.section === section && kind.resource !== name).map(entry)]),
     custom.length ? [h("h2", {}, "Custom resources"), custom.map(entry)] : null,
     h("details", {}, h("summary", {}, "All others"), others.map(entry)));
   namespaces.draw(cluster);
-  fill(user, `${cluster.user} · ${cluster.name}`);
+  fill(user, `${userName(cluster.user)} · ${cluster.name}`);
+  hideUnreadable();
+}
+
+let stopHiding = () => {};
+function hideUnreadable() {
+  stopHiding();
+  stopHiding = context.connection.stream("ReadableKinds", { namespace: context.namespace }, ({ resources = [] }) => {
+    const readable = new Set(resources);
+    for (const kind of context.cluster.kinds) kind.hidden = !readable.has(kind.resource);
+    for (const link of links.querySelectorAll(".entry")) link.hidden = !readable.has(link.title);
+  });
 }
 
 async function connected(isOpen) {
@@ -75,6 +93,7 @@ async function connected(isOpen) {
   try {
     const cluster = await context.connection.call("Cluster", {});
     context.cluster = { ...cluster, kinds: cluster.kinds ?? [], namespaces: cluster.namespaces ?? [] };
+    document.body.classList.remove("guest");
     drawMenu(context.cluster);
     // An edit would be lost.
     if (!document.querySelector("textarea")) show();
@@ -105,23 +124,33 @@ if (given) {
   localStorage.secret = given[1];
   history.replaceState(null, "", "#/overview");
 }
-function refused(reason) {
-  document.body.classList.remove("offline");
-  if (reason !== "log in") {
-    fill(main, problem("Open the address that `steer dashboard` has printed."));
-    return;
-  }
-  // Nothing of the last user remains on the screen.
+// Nothing of the last user remains on the screen.
+function showOnly(element) {
   page?.close();
   document.querySelector("dialog")?.remove();
   document.body.classList.add("guest");
-  fill(main, login((key) => {
+  fill(main, element);
+}
+function accessEnded(cause) {
+  notice = `${ENDED}: ${cause}. Ask an administrator for new credentials.`;
+  showOnly(h("div", { class: "login", role: "alert" }, problem(notice)));
+  if (localStorage.hasLogin) logout();
+}
+function refused(reason) {
+  document.body.classList.remove("offline");
+  if (!reason.startsWith("log in")) {
+    fill(main, problem("Open the address that `steer dashboard` has printed."));
+    return;
+  }
+  if (reason.endsWith("access ended")) notice ||= `${ENDED}: the token has expired or was revoked.`;
+  showOnly(login(notice, (key) => {
+    notice = "";
     localStorage.secret = key;
     document.body.classList.remove("guest");
     logoutButton.hidden = false;
     localStorage.hasLogin = "yes";
-    context.connection = new Connection(key, connected, refused);
+    context.connection = new Connection(key, connected, refused, accessEnded);
   }));
 }
 logoutButton.hidden = !localStorage.hasLogin;
-context.connection = new Connection(localStorage.secret ?? "", connected, refused);
+context.connection = new Connection(localStorage.secret ?? "", connected, refused, accessEnded);

@@ -7,11 +7,13 @@ export class Connection {
    * @param {string} secret the first message
    * @param {(isOpen: boolean) => void} onChange called when the connection opens or breaks
    * @param {(reason: string) => void} onRefusal called when the server does not accept the secret
+   * @param {(cause: string) => void} onAccessEnd called when the cluster no longer accepts the user's credentials
    */
-  constructor(secret, onChange, onRefusal) {
+  constructor(secret, onChange, onRefusal, onAccessEnd) {
     this.secret = secret;
     this.onChange = onChange;
     this.onRefusal = onRefusal;
+    this.onAccessEnd = onAccessEnd;
     this.calls = new Map();
     this.next = 1;
     this.open();
@@ -43,7 +45,8 @@ export class Connection {
       return;
     }
     this.calls.delete(message.call);
-    if (message.error) call.fail(message.error);
+    if (message.accessEnded) this.onAccessEnd(message.error);
+    else if (message.error) call.fail(message.error);
     else call.end();
   }
 

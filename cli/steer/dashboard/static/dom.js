@@ -53,6 +53,14 @@ export function ask(title, content, action, isDangerous = false) {
   });
 }
 
+/** Show something in a dialog until the user closes it. */
+export function tell(title, content) {
+  const dialog = h("dialog", { onclose: () => dialog.remove() },
+    h("form", { method: "dialog" }, h("h2", {}, title), content, h("div", { class: "buttons" }, h("button", {}, "Close"))));
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
 /** Show a short message at the bottom of the page. */
 export function notify(text, isError = false) {
   const note = h("div", { class: isError ? "note bad" : "note", role: "status" }, text);

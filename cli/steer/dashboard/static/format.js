@@ -74,3 +74,8 @@ export function bar(label, value, max, show) {
 export function problem(text) {
   return h("div", { class: "card problem", role: "alert" }, text);
 }
+
+/** Return the name of a user; a person of `steer users` without the prefix of the account. */
+export function userName(user = "") {
+  return user.replace(/^system:serviceaccount:steersman-users:/, "");
+}

@@ -17,7 +17,7 @@ export function palette({ cluster }) {
   };
   const draw = () => {
     const word = input.value.trim().toLowerCase();
-    matching = cluster.kinds.filter((kind) => `${kind.resource} ${kind.kind}`.toLowerCase().includes(word))
+    matching = cluster.kinds.filter((kind) => !kind.hidden && `${kind.resource} ${kind.kind}`.toLowerCase().includes(word))
       .sort((a, b) => Number(b.resource.startsWith(word)) - Number(a.resource.startsWith(word))).slice(0, SHOWN_MAX);
     at = Math.max(0, Math.min(at, matching.length - 1));
     fill(found, matching.map((kind, index) => h("li", { class: index === at ? "selected" : "", onclick: () => go(kind) },

@@ -19,14 +19,14 @@ function difference(text) {
   return text.split("\n").map((line) => h("div", { class: { "+": "added", "-": "gone", "@": "quiet" }[line[0]] ?? "" }, line || " "));
 }
 
-export function edit({ connection }, object, response) {
+export function edit({ connection }, object, response, may) {
   let original = response.manifest, isEditing = false;
   const tools = h("div", { class: "tools" });
   const body = h("div", { class: "full" });
 
   const read = () => {
     isEditing = false;
-    fill(tools, h("button", { onclick: write }, "Edit"), h("button", { onclick: copy }, "Copy"));
+    fill(tools, may.mayEdit ? h("button", { onclick: write }, "Edit") : null, h("button", { onclick: copy }, "Copy"));
     fill(body, h("pre", { class: "output manifest" }, coloured(original)));
   };
   const copy = async () => {

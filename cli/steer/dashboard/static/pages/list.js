@@ -3,8 +3,10 @@
 import { h } from "../dom.js";
 import { plural, problem } from "../format.js";
 import { Table } from "../table.js";
+import { createButton } from "./create.js";
 
-export function list({ connection, namespace, cluster }, resource) {
+export function list(context, resource) {
+  const { connection, namespace, cluster } = context;
   const kind = cluster.kinds.find((each) => each.resource === resource);
   const title = kind ? plural(kind.kind) : resource;
   const count = h("span", { class: "quiet" });
@@ -16,8 +18,8 @@ export function list({ connection, namespace, cluster }, resource) {
     oninput: () => table.search(search.value),
     onkeydown: (event) => { if (event.key === "Enter" || event.key === "ArrowDown") { event.preventDefault(); table.element.focus(); } },
   });
-  const element = h("div", { class: "page full" }, h("header", {}, h("h1", {}, title, count), search), table.element);
+  const element = h("div", { class: "page full" }, h("header", {}, h("h1", {}, title, count), search, createButton(context, resource)), table.element);
   const close = connection.stream("Table", { resource, namespace: kind?.namespaced ? namespace : "" },
-    (response) => table.take(response), (text) => element.append(problem(text)));
+    (response) => table.take(response), (text) => table.element.replaceWith(problem(text)));
   return { title, element, close: () => { close(); table.close(); } };
 }

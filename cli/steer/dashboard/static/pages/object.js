@@ -2,6 +2,7 @@
 
 import { ask, fill, h, notify } from "../dom.js";
 import { HEALTH, addressOf, age, dot, problem } from "../format.js";
+import { undoButton } from "./changes.js";
 import { edit } from "./edit.js";
 import { logs, terminal } from "./container.js";
 import { details, timeline, tree } from "./views.js";
@@ -14,25 +15,33 @@ export function objectPage(context, resource, namespace, name, tab = "") {
   const head = h("header"), tabs = h("nav", { class: "tabs" }), body = h("div", { class: "body" });
   let view = null;
 
-  const show = (response) => {
-    const hasContainers = response.containers?.length;
+  const show = (response, may) => {
+    const isOffered = (key) => ({ logs: Boolean(may.mayReadLogs), terminal: Boolean(may.mayExec) })[key] ?? true;
     fill(head,
       h("h1", {}, dot(response.health), h("span", { class: "quiet" }, response.kind, " "), name),
       h("span", { class: HEALTH[response.health] ?? "quiet" }, response.deleted ? "deleted" : response.text),
       h("span", { class: "quiet" }, [object.namespace, age(response.created)].filter(Boolean).join(" · ")),
-      response.deleted ? null : actions(context, object, response));
+      response.deleted ? undoDeletion(context, object) : actions(context, object, response, may));
     fill(tabs, Object.entries(TABS)
-      .filter(([key]) => hasContainers || !["logs", "terminal"].includes(key))
+      .filter(([key]) => isOffered(key))
       .map(([key, title]) => h("a", { href: addressOf(object, key), "aria-current": key === tab ? "page" : null }, title)));
     if (view) {
       view.update?.(response);
       return;
     }
-    const make = { "": details, tree, timeline, logs, terminal, manifest: edit }[tab] ?? details;
-    view = make(context, object, response);
+    const make = { "": details, tree, timeline, logs, terminal, manifest: edit }[isOffered(tab) ? tab : ""] ?? details;
+    view = make(context, object, response, may);
     fill(body, view.element);
   };
-  const close = connection.stream("Object", object, show, (text) => fill(body, problem(text)));
+  const fail = (text) => {
+    head.querySelector(".actions")?.remove();
+    // An edit would be lost.
+    if (body.querySelector("textarea")) notify(text, true);
+    else fill(body, problem(text));
+  };
+  let close = connection.stream("Permissions", object, (may) => {
+    close = connection.stream("Object", object, (response) => show(response, may), fail);
+  }, fail);
   return {
     title: name,
     element: h("div", { class: ["logs", "terminal", "manifest"].includes(tab) ? "page full" : "page" }, head, tabs, body),
@@ -40,7 +49,15 @@ export function objectPage(context, resource, namespace, name, tab = "") {
   };
 }
 
-function actions({ connection }, object, response) {
+function undoDeletion(context, object) {
+  const element = h("span", { class: "actions" });
+  context.connection.stream("Changes", object, ({ changes: [latest] = [] }) => {
+    if (latest?.isDeletion) fill(element, undoButton(context, latest));
+  });
+  return element;
+}
+
+function actions({ connection }, object, response, may) {
   const run = async (method, request) => {
     try {
       notify((await connection.call(method, request)).text);
@@ -59,7 +76,7 @@ function actions({ connection }, object, response) {
     if (await ask(`Delete ${response.kind} ${object.name}?`, h("p", {}, text), "Delete", true)) await run("Delete", object);
   };
   return h("span", { class: "actions" },
-    response.replicas !== undefined ? h("button", { onclick: scale }, "Scale") : null,
-    response.restartable ? h("button", { onclick: () => run("Restart", object) }, "Restart") : null,
-    h("button", { class: "danger", onclick: remove }, "Delete"));
+    may.mayScale && response.replicas !== undefined ? h("button", { onclick: scale }, "Scale") : null,
+    may.mayRestart && response.restartable ? h("button", { onclick: () => run("Restart", object) }, "Restart") : null,
+    may.mayDelete ? h("button", { class: "danger", onclick: remove }, "Delete") : null);
 }
