@@ -47,6 +47,8 @@ is_provided() {
     catatonit) (PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/catatonit:/usr/libexec/podman && has_programs catatonit) ;;
     containernetworking-plugins) has_cni_plugins ;;
     default-jdk-headless) has_programs javac ;;
+    libc6-dev) has_any_file /usr/include/netdb.h ;;
+    musl-tools) has_programs musl-gcc ;;
     docker.io) has_programs docker dockerd ;;
     e2fsprogs) has_programs mkfs.ext4 ;;
     etcd-client) has_programs etcdctl ;;

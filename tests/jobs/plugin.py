@@ -1,0 +1,62 @@
+"""A pytest plugin: `--job NAME` selects the tests of a job, and `--resume` leaves out the ones that have passed."""
+
+import pytest
+
+from tests.jobs.record import RUN, Record, state_of
+from tests.jobs.table import BY_NAME, job_of
+
+
+def pytest_addoption(parser):
+    parser.addoption("--job", choices=list(BY_NAME), help="run the tests of a job of tests/jobs/table.py")
+    parser.addoption("--resume", action="store_true", help="with --job: leave out the tests that have passed")
+
+
+def pytest_configure(config):
+    if config.option.job:
+        config.pluginmanager.register(JobRun(config))
+
+
+class JobRun:
+    def __init__(self, config):
+        self.job = BY_NAME[config.option.job]
+        self.record = Record(config.rootpath, state_of(config.rootpath), self.job.name)
+        self.is_recorder = not hasattr(config, "workerinput") and not config.option.collectonly
+        self.is_whole = config.args_source != pytest.Config.ArgsSource.ARGS and not config.option.keyword
+        self.outcomes = {}
+        config.option.markexpr = ""
+        if config.args_source != pytest.Config.ArgsSource.ARGS:
+            config.args = [str(config.rootpath / each) for each in self.job.roots]
+        if self.is_recorder:
+            if not config.option.resume:
+                self.record.path.unlink(missing_ok=True)
+            self.record.add(RUN, "incomplete")
+        earlier = self.record.outcomes() if config.option.resume else {}
+        self.passed = {test for test, outcome in earlier.items() if outcome == "passed"}
+
+    # After the hooks that add markers.
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(self, config, items):
+        own = [item for item in items if _job_of(item) in (self.job, None) and item.nodeid not in self.passed]
+        config.hook.pytest_deselected(items=list(set(items) - set(own)))
+        items[:] = own
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item):
+        if _job_of(item) is None:
+            pytest.fail("this test belongs to no job; add its file or directory to tests/jobs/table.py", pytrace=False)
+
+    def pytest_runtest_logreport(self, report):
+        if self.outcomes.get(report.nodeid, "passed") == "passed" or report.failed:
+            self.outcomes[report.nodeid] = report.outcome
+        if self.is_recorder and (report.when == "teardown" or report.failed):
+            self.record.add(report.nodeid, self.outcomes[report.nodeid])
+
+    def pytest_sessionfinish(self, session):
+        if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and self.passed:
+            session.exitstatus = pytest.ExitCode.OK
+        if self.is_recorder and self.is_whole and session.exitstatus != pytest.ExitCode.INTERRUPTED:
+            self.record.add(RUN, "passed" if session.exitstatus == pytest.ExitCode.OK else "FAILED")
+
+
+def _job_of(item):
+    return job_of(item.nodeid.partition("::")[0], {marker.name for marker in item.iter_markers()})
