@@ -23,8 +23,7 @@ def security_labels(level: str) -> dict[str, str]:
 def quota(namespace: str, hard: Mapping[str, str]) -> ResourceQuota:
     """Return a quota."""
     made = ResourceQuota(metadata=ObjectMeta(name=NAME, namespace=namespace))
-    for name, amount in hard.items():
-        made.spec.hard[name].value = amount
+    made.spec.hard.update(hard)
     return made
 
 
@@ -41,9 +40,9 @@ def default_amounts(namespace: str, hard: Mapping[str, str]) -> LimitRange | Non
     for resource in ("cpu", "memory"):
         given = [hard[name] for name in (resource, f"requests.{resource}", f"limits.{resource}") if name in hard]
         if given:
-            item.default_request[resource].value = _share(resource, min(given, key=quantity.parse))
+            item.default_request[resource] = _share(resource, min(given, key=quantity.parse))
         if f"limits.{resource}" in hard:
-            item.default[resource].value = _share(resource, hard[f"limits.{resource}"])
+            item.default[resource] = _share(resource, hard[f"limits.{resource}"])
     return made if item.default_request else None
 
 

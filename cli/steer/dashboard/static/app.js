@@ -133,7 +133,7 @@ function showOnly(element) {
 }
 function accessEnded(cause) {
   notice = `${ENDED}: ${cause}. Ask an administrator for new credentials.`;
-  showOnly(h("div", { class: "login", role: "alert" }, problem(notice)));
+  showOnly(h("div", { class: "login" }, problem(notice)));
   if (localStorage.hasLogin) logout();
 }
 function refused(reason) {

@@ -5,7 +5,7 @@ import { addressOf, problem } from "../format.js";
 
 export function create({ connection, namespace }, resource) {
   const text = h("textarea", { class: "output", spellcheck: "false", "aria-label": "Manifests" });
-  const result = h("div", { role: "alert" });
+  const result = h("div");
   const send = async () => {
     button.disabled = true;
     try {
