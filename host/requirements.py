@@ -9,7 +9,6 @@ import socket
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from host.doctor import kernel
 from host.errors import ClusterError
 from host.plan.cluster_settings import ClusterSettings
 from host.runtime import images
@@ -97,13 +96,6 @@ def missing_programs(programs: Mapping[str, str], files: Mapping[Path, str]) -> 
         if not path.exists():
             packages.setdefault(package, []).append(str(path))
     return [f"{', '.join(what)} (Debian package {package})" for package, what in sorted(packages.items())]
-
-
-def missing_kernel_features(trials: Iterable[Trial]) -> list[str]:
-    """Return what the kernel lacks for containers, and for the commands that are tried."""
-    missing = ["overlay file systems in the kernel"] if kernel.why_unavailable("overlay") else []
-    missing += ["control groups, mounted at /sys/fs/cgroup"] if kernel.missing_controllers() else []
-    return missing + failed_trials(trials)
 
 
 def failed_trials(trials: Iterable[Trial]) -> list[str]:

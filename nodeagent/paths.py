@@ -23,11 +23,6 @@ class NodePaths:
         return self.root / "pods"
 
     @property
-    def cni_state(self) -> Path:
-        """Directory in which the CNI's IPAM plugin records allocated addresses."""
-        return self.root / "cni"
-
-    @property
     def lock(self) -> Path:
         """Lock file, held while an agent uses this root."""
         return self.root / "lock"

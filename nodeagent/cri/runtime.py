@@ -350,15 +350,6 @@ class RuntimeService:
         records = [await self._sandbox(each) for each in listed.items if _identity(each.labels) is not None]
         return [each.id for each in records if each.ips and not each.host_network]
 
-    async def container_status(self, container_id: str) -> cri.ContainerStatus:
-        """Return a container in detail."""
-        answer = await self._channel.call(
-            "RuntimeService/ContainerStatus",
-            cri.ContainerStatusRequest(container_id=container_id),
-            cri.ContainerStatusResponse,
-        )
-        return answer.status
-
     async def create_sandbox(self, config: cri.PodSandboxConfig, *, handler: str = "") -> str:
         """Create and start a sandbox; return its id."""
         answer = await to_end(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import importlib
 import threading
-from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
@@ -149,9 +148,3 @@ def version_rank(version: str) -> tuple[int, ...] | tuple[int, str]:
         return 3, version
     stability = {None: 0, "beta": 1, "alpha": 2}[match[2]]
     return stability, -int(match[1]), -int(match[3] or 0)
-
-
-def changed_kinds(old: Iterable[CustomKind], new: Iterable[CustomKind]) -> Iterator[CustomKind]:
-    """Yield the kinds of `old` that are missing or different in `new`."""
-    kept = set(new)
-    return (kind for kind in old if kind not in kept)

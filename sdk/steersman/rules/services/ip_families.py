@@ -10,7 +10,7 @@ A Service has as many families as its policy and the cluster allow:
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from steersman.errors import FieldViolation
@@ -33,14 +33,6 @@ def canonical(address: str) -> str:
         return str(ipaddress.ip_address(address))
     except ValueError:
         return address
-
-
-def first_of_each(addresses: Iterable[str]) -> list[str]:
-    """Return the first address of each family, in the given order."""
-    found: dict[str, str] = {}
-    for address in addresses:
-        found.setdefault(family_of(address), address)
-    return list(found.values())
 
 
 def is_headless_without_selector(spec: ServiceSpec) -> bool:
