@@ -3,10 +3,12 @@
 import asyncio
 import importlib
 import pkgutil
+import re
 import subprocess
 import sys
 import warnings
 from contextlib import contextmanager
+from types import ModuleType
 from unittest import mock
 
 import numpy as np
@@ -24,17 +26,32 @@ from scheduler.model.reasons import Reasons
 from scheduler.plugins.checked_plugin import CheckedPlugin
 from scheduler.plugins.plugin import POD_ADDED, Plugin
 from tests.support.control_plane import plane_in_thread
+from tools.compat.python_api import public_modules
+from tools.releases import ROOT
 
 OLD_NAMES = [name for name in (*names.RENAMED, *names.ADAPTERS) if "." not in name.partition(":")[2]]
 OLD_MEMBERS = [name for name in (*names.RENAMED, *names.ADAPTERS) if "." in name.partition(":")[2]]
 
 
+def is_public(name):
+    """Return whether a dotted name is a public module, or a name in one."""
+    module = name if isinstance(pkgutil.resolve_name(name), ModuleType) else name.rpartition(".")[0]
+    return "._" not in name and (module in public_modules(ROOT) or bool(re.fullmatch(r"steersman\.\w+\.v\d", module)))
+
+
+def internal_names(warning):
+    """Return the internal names that the text of a warning recommends."""
+    named = re.findall(r"\b(?:steersman|scheduler|component_base)(?:\.\w+)+", warning.rpartition("; use ")[2])
+    return [name for name in named if not is_public(name)]
+
+
 @contextmanager
 def warns(new_form):
-    """Expect deprecation warnings, all at a line of this file, and one that names the new form."""
+    """Expect deprecation warnings with public advice, all at a line of this file, and one that names the new form."""
     with pytest.warns(DeprecationWarning, match=f"deprecated; use .*{new_form}") as caught:
         yield
     assert {each.filename for each in caught if each.category is DeprecationWarning} == {__file__}
+    assert not [name for each in caught for name in internal_names(str(each.message))]
 
 
 def quietly(name):
@@ -77,7 +94,7 @@ def test_an_old_member_is_in_its_class_and_not_listed_for_instances(name):
 def test_an_old_module_warns_at_its_import(name, monkeypatch):
     importlib.import_module(name.rpartition(".")[0])
     monkeypatch.delitem(sys.modules, name, raising=False)
-    with warns(names.MODULES[name]):
+    with warns(""):
         importlib.import_module(name)
 
 
@@ -88,10 +105,17 @@ def test_an_old_module_warns_at_its_import(name, monkeypatch):
 def test_a_moved_module_warns_and_has_the_same_objects(old, new, monkeypatch):
     quietly(old.rpartition(".")[0])
     monkeypatch.delitem(sys.modules, old, raising=False)
-    with warns(new):
+    with warns(names.PUBLIC_FORMS.get(new, "docs/sdk/public-api.md")):
         module = importlib.import_module(old)
     public = {name: value for name, value in vars(importlib.import_module(new)).items() if not name.startswith("_")}
     assert all(getattr(module, name) is value for name, value in public.items())
+
+
+def test_the_advice_for_old_members_and_arguments_is_public():
+    texts = [entry[-1] for entry in (*names.ADAPTERS.values(), *names.CALLS.values())]
+    assert not [name for text in texts for name in internal_names(text)]
+    assert not [name for name in OLD_MEMBERS if not is_public(name.rpartition(".")[0].replace(":", "."))]
+    assert not [new for new in names.RENAMED.values() if new.startswith("_")]
 
 
 def test_a_program_shows_the_warnings_with_its_own_lines():

@@ -1,4 +1,4 @@
-"""The client's functions and methods with the arguments of release 33aeb18."""
+"""The client's functions and methods with the arguments of release 0.1.0."""
 
 from __future__ import annotations
 

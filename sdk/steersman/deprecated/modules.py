@@ -10,8 +10,8 @@ from importlib.machinery import ModuleSpec
 from pkgutil import resolve_name
 from types import ModuleType
 
-from steersman.deprecated.names import ADAPTERS, MODULES, MOVED, RENAMED
-from steersman.deprecated.warning import warn_renamed
+from steersman.deprecated.names import ADAPTERS, MODULES, MOVED, PUBLIC_FORMS, RENAMED
+from steersman.deprecated.warning import warn, warn_renamed
 
 
 def old_name(module: str, name: str) -> object:
@@ -43,7 +43,10 @@ class _MovedModuleLoader(Loader):
         self._new_name = new_name
 
     def exec_module(self, module: ModuleType) -> None:
-        warn_renamed(module.__name__, self._new_name)
+        if public := PUBLIC_FORMS.get(self._new_name):
+            warn_renamed(module.__name__, public)
+        else:
+            warn(f"{module.__name__} is internal and deprecated; use only the modules in docs/sdk/public-api.md")
         new = importlib.import_module(self._new_name)
         if hasattr(new, "__path__"):
             # With the new package's path, Python would load its modules a second time.
@@ -55,7 +58,7 @@ class _MovedModuleLoader(Loader):
 class _OldModuleLoader(Loader):
     def exec_module(self, module: ModuleType) -> None:
         name = module.__name__
-        warn_renamed(name, MODULES[name])
+        warn_renamed(name, PUBLIC_FORMS.get(MODULES[name], MODULES[name]))
         new = importlib.import_module(MODULES[name])
         old_names = [old.partition(":")[2] for old in (*RENAMED, *ADAPTERS) if old.startswith(f"{name}:")]
         if not old_names:

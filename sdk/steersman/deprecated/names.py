@@ -1,7 +1,7 @@
 """The names of earlier releases, and what stands for them today.
 
 A name is written "module:Name" or "module:Class.member". `tools/compat` reads these tables too. All entries but `MOVED`
-are from release 33aeb18.
+are from release 0.1.0.
 """
 
 _CLIENT = "steersman.deprecated.client"
@@ -29,7 +29,7 @@ MODULES = {
     "scheduler.volumes": "scheduler.model.volumes",
 }
 
-# Internal modules of release fe2eb58f. A package stands for its other modules too.
+# Internal modules of release 0.1.1. A package stands for its other modules too.
 MOVED = {
     **{
         f"steersman{old}.{name}": f"{new}.{name}"
@@ -56,6 +56,29 @@ MOVED = {
     },
     "steersman.rules.custom_resources": "steersman.rules.crd_schema",
     "steersman.rules.custom_resources.definition": "steersman.rules.validation.custom_resource_definition",
+}
+
+# A warning must not recommend an internal module. By today's module: the public one that does its job for users. The
+# other modules of `MOVED` are parts of the services, and their warnings say that they are internal.
+PUBLIC_FORMS = {
+    "steersman._base.log": "logging",
+    "steersman._base.transport": "steersman.client",
+    "steersman._client.arguments": "steersman.resource",
+    "steersman._client.namespaces": "steersman.client",
+    "steersman._client.object_list": "steersman.resource",
+    "steersman._client.outage": "steersman.client",
+    "steersman._client.versions": "steersman.meta.v1",
+    "steersman._crd_descriptors.proto_file": "steersman.custom_resources.proto",
+    "steersman._crd_descriptors.service_names": "steersman.custom_resources.discovery",
+    "steersman._yaml.text": "steersman.manifests.files",
+    "steersman.messages.codec": "steersman.manifests.files",
+    "steersman.messages.descriptors": "steersman.kinds",
+    "steersman.messages.older_versions": "steersman.manifests.files",
+    "steersman.rules.pods.node_affinity": "steersman.rules.pods.node_affinity",
+    "steersman.testing.control_plane": "steersman.testing",
+    "steersman.testing.environment": "steersman.testing",
+    "steersman.testing.fake_node": "steersman.testing",
+    "steersman.testing.virtual_time": "steersman.testing",
 }
 
 # The same object or member under another name.
@@ -125,7 +148,7 @@ ADAPTERS = {
     "steersman.runtime:run_until": (f"{_CONTROLLERS}:run_until", "steersman.controller.program.run_until"),
     "steersman.sync:PodClient.bind_many": (f"{_CLIENT}:sync_bind_many", "api.pods.bindings"),
     "steersman.sync:connect_to": (f"{_CLIENT}:sync_connect_to", "steersman.sync.connect"),
-    "steersman.until:gone": ("steersman.deprecated.until:gone", "until.deleted"),
+    "steersman.until:gone": ("steersman.deprecated.until:gone", "steersman.until.deleted"),
     "scheduler.model.pod:Toleration.tolerates": (
         "steersman.deprecated.plugins:tolerates",
         "steersman.rules.tolerations.tolerates",

@@ -1,4 +1,4 @@
-"""Methods of the values that scheduler plugins get, as of release 33aeb18."""
+"""Methods of the values that scheduler plugins get, as of release 0.1.0."""
 
 from __future__ import annotations
 
