@@ -183,10 +183,27 @@ def _give_global_options(command: click.Command, namespace: str | None) -> None:
             param.default = namespace
 
 
+def _print_version(ctx: click.Context, _: click.Parameter, is_given: bool) -> None:
+    if is_given and not ctx.resilient_parsing:
+        from steer.commands import version
+
+        ctx.invoke(version.command, client=True, fmt=None)
+        ctx.exit()
+
+
 @click.group(
     cls=LazyGroup, epilog=EXAMPLES, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}
 )
 @click.option("-n", "--namespace", metavar="NAME", help="Namespace (default: the context's).")
+@click.option(
+    "--version",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    # The help lists the flags that every command takes.
+    hidden=True,
+    callback=_print_version,
+)
 @click.pass_context
 def cli(ctx: click.Context, /, namespace: str | None, **options: Any) -> None:
     """steer controls a Steersman cluster.

@@ -14,6 +14,7 @@ def test_versions(cluster: Cluster) -> None:
     own = steersman.__version__
     assert cluster.steer("version") == f"Client Version: {own}\nServer Version: {own}\n"
     assert cluster.steer("version", "--client", "--config", "/nowhere") == f"Client Version: {own}\n"
+    assert cluster.steer("--version") == f"Client Version: {own}\n"
     data = cluster.json("version")
     assert data["serverVersion"]["version"] == data["clientVersion"]["version"] == own
     assert list(cluster.json("version", "--client")) == ["clientVersion"]
