@@ -41,12 +41,12 @@ FORGET_LOST_S = 600.0
 RETRY_S = 0.5
 # An apiserver whose lease was not renewed for this long has failed.
 FAILED_S = 30.0
-# Apiservers up to fcdb04bd do not write this annotation.
+# Apiservers up to 0.2.0 do not write this annotation.
 VERSION = "steersman.io/version"
 
 
 def unversioned_apiservers(leases: Registry) -> list[str]:
-    """Return the addresses of the running apiservers of fcdb04bd and earlier."""
+    """Return the addresses of the running apiservers of 0.2.0 and earlier."""
     found = (Lease.FromString(entry.data) for _, entry in leases.cache.select(_LEASES))
     return sorted({lease.spec.holder_identity for lease in found if VERSION not in lease.metadata.annotations})
 
@@ -238,7 +238,7 @@ class ApiserverLease:
                 await self._leases.delete(_USER, heartbeats.NAMESPACE, name, DeleteOptions())
 
     async def _remove_unleased(self) -> None:
-        """Remove endpoints that have long had no lease, such as the endpoints of 33aeb18, which wrote none."""
+        """Remove endpoints that have long had no lease, such as the endpoints of 0.1.0, which wrote none."""
         now_s = self._observed_s
         leased = {Lease.FromString(entry.data).spec.holder_identity for _, entry in self._leases.cache.select(_LEASES)}
         self._unleased = {each: self._unleased.get(each, now_s) for each in self._listed_addresses() - leased}

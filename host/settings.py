@@ -217,7 +217,7 @@ def parse(text: str, file: Path) -> MachineSettings:
 
 
 def _required(file: Path) -> tuple[int, ...]:
-    """Return the generation that the services require. After going back to fcdb04bd, the settings have lost it."""
+    """Return the generation that the services require. After going back to 0.2.0, the settings have lost it."""
     try:
         return generations.in_names([config.load(file.with_name(PKI.name) / "controllers.config").server_name])
     except (config.ConfigError, OSError):

@@ -1,4 +1,4 @@
-"""Labs that release 33aeb18 made. They have other addresses, and keep certificates and keys in separate files."""
+"""Labs that release 0.1.0 made. They have other addresses, and keep certificates and keys in separate files."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class LabTooOld(ClusterError):
 
     def __init__(self, lab: Lab) -> None:
         super().__init__(
-            f"the cluster {lab.name!r} runs release 33aeb18, whose machines have other addresses, and was left as it "
+            f"the cluster {lab.name!r} runs release 0.1.0, whose machines have other addresses, and was left as it "
             f"is; to upgrade it with its objects, which restarts its pods: steer lab stop {lab.name} && "
             f"steer up --name {lab.name}"
         )

@@ -1,4 +1,4 @@
-"""The releases that `releases.txt` lists."""
+"""The releases that `releases.txt` lists, and their numbers in `docs/releases.md`."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 LIST_NAME = "releases.txt"
+# It ends with the table of releases.
+PAGE = "docs/releases.md"
 
 
 @dataclass(frozen=True)
@@ -19,7 +21,7 @@ class Release:
 
     @property
     def name(self) -> str:
-        """The abbreviated commit."""
+        """The abbreviated commit, which names the record and the samples of the release."""
         return self.commit[:8]
 
 
@@ -43,3 +45,33 @@ def parse(text: str) -> list[Release]:
 def releases(root: Path = ROOT) -> list[Release]:
     """Return the releases of a repository, oldest first."""
     return parse((root / LIST_NAME).read_text())
+
+
+def numbers(root: Path = ROOT) -> dict[str, str]:
+    """Return the number of each release by its abbreviated commit, oldest first."""
+    rows = re.findall(r"^\| (\d+\.\d+\.\d+) \| `([0-9a-f]{8})` \|", (root / PAGE).read_text(), re.MULTILINE)
+    return {name: number for number, name in rows}
+
+
+def check_number(number: str, version: str, last_number: str, last_version: str) -> None:
+    """Check the number of a new release, and the version of its packages, against the last release.
+
+    Raises:
+        ValueError: the number does not fit, or users could not upgrade to the release.
+    """
+    major, minor, patch = _parts(last_number)
+    # `steer restart` refuses a step of more than one minor version.
+    allowed = (f"{major}.{minor}.{patch + 1}", f"{major}.{minor + 1}.0")
+    if number not in allowed:
+        raise ValueError(f"invalid number {number!r}: the release after {last_number} is {' or '.join(allowed)}")
+    if _parts(number)[:2] != _parts(version)[:2]:
+        raise ValueError(
+            f"the packages of this commit have the version {version}, which is not in the series of {number}; "
+            "choose another number, or commit another SERIES in tools/source_version.py"
+        )
+    if _parts(version) <= _parts(last_version):
+        raise ValueError(f"pip would not upgrade from {last_version} to {version}; release a commit with a later date")
+
+
+def _parts(version: str) -> list[int]:
+    return [int(part) for part in version.partition("+")[0].split(".")]

@@ -27,13 +27,13 @@ def current() -> str:
     """Return the version from the first of: $STEERSMAN_VERSION, git, an archive of git, an earlier build (an sdist)."""
     if given := os.environ.get(VARIABLE):
         if not re.fullmatch(r"\d+\.\d+\.\d+(\+[a-z0-9]+(\.[a-z0-9]+)*)?", given):
-            raise SystemExit(f"error: invalid version {given!r} in {VARIABLE}; expected e.g. {SERIES}.1")
+            raise SystemExit(f"error: invalid version {given!r} in {VARIABLE}; expected e.g. {SERIES}.20270102030405")
         return given
     if (ROOT / ".git").exists() and (commit := _git("log", "-1", "--no-show-signature", "--format=%ct %H")):
         changes = _git("diff-index", "--patch", "--full-index", "HEAD")
-        return _of_commit(commit.decode()) + (f".d{hashlib.sha256(changes).hexdigest()[:8]}" if changes else "")
+        return of_commit(commit.decode()) + (f".d{hashlib.sha256(changes).hexdigest()[:8]}" if changes else "")
     if not ARCHIVED.startswith("$"):
-        return _of_commit(ARCHIVED)
+        return of_commit(ARCHIVED)
     if MODULE.exists():
         return str(runpy.run_path(str(MODULE))["__version__"])
     return f"{SERIES}.0+unknown"
@@ -49,9 +49,10 @@ def write_module() -> None:
         MODULE.write_text(text)
 
 
-def _of_commit(time_and_hash: str) -> str:
+def of_commit(time_and_hash: str, series: str = SERIES) -> str:
+    """Return the version of a commit, given as git's format "%ct %H" prints it."""
     seconds, commit = time_and_hash.split()
-    return f"{SERIES}.{datetime.fromtimestamp(int(seconds), UTC):%Y%m%d%H%M%S}+g{commit[:8]}"
+    return f"{series}.{datetime.fromtimestamp(int(seconds), UTC):%Y%m%d%H%M%S}+g{commit[:8]}"
 
 
 def _git(*words: str) -> bytes:

@@ -70,7 +70,7 @@ def value_at(names: tuple[str, ...], document: Json) -> Json:
 
 
 def stored_names(fields: FieldSet, message: str) -> FieldSet:
-    """Return recorded fields under the names in the object. Up to fe2eb58f, Secrets had `stringData`."""
+    """Return recorded fields under the names in the object. Up to 0.1.1, Secrets had `stringData`."""
     if message != _SECRET:
         return fields
     return frozenset(("f:data", *field[1:]) if field[:1] == ("f:stringData",) else field for field in fields)

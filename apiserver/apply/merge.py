@@ -146,7 +146,7 @@ def _prune_element(element: Json, schema: Schema, owners: _Owners) -> Json:
 
 def _prune_member(value: Json, schema: Schema, parent: Schema, owners: _Owners) -> Json:
     has_left = owners.applied is None
-    # The releases up to fe2eb58f recorded preserved JSON and the values of maps as a whole.
+    # The releases up to 0.1.1 recorded preserved JSON and the values of maps as a whole.
     was_whole = not owners.last and (schema.form is Form.UNTYPED or parent.form is Form.MAP)
     if owners.protected is None:
         if has_left and (was_whole or not _is_shared(value, schema, parent)):

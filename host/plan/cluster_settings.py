@@ -22,7 +22,7 @@ T = TypeVar("T")
 UP, INIT = "steer up", "steer init"
 PODS, PODS_IPV6 = "10.244.0.0/16", "fd00:244::/48"
 SERVICES, SERVICES_IPV6 = "10.96.0.0/16", "fd00:96::/112"
-# Marks a stored grace period as the user's. Releases up to fcdb04bd also stored the default.
+# Marks a stored grace period as the user's. Releases up to 0.2.0 also stored the default.
 _IS_GRACE_CHOSEN = "is_node_grace_chosen"
 HISTORY_MB = 64
 HOSTS_MAX = 64

@@ -21,7 +21,7 @@ class Timers:
     Attributes:
         interval_s: interval of heartbeats.
         chosen_grace_s: replaces both grace periods of nodes; 0: they follow the interval. It must not change the
-            interval: during an upgrade, controllers of fcdb04bd assume their own interval for the fence of every node.
+            interval: during an upgrade, controllers of 0.2.0 assume their own interval for the fence of every node.
     """
 
     interval_s: int = INTERVAL_S

@@ -54,7 +54,7 @@ mount --bind "$2/var-log" /var/log
 mount --make-rshared /
 """
 CGROUPS = Path("/sys/fs/cgroup")
-# The module of a machine's first process, and its name in release 33aeb18.
+# The module of a machine's first process, and its name in release 0.1.0.
 _SUPERVISORS = frozenset({b"host.services.supervisord", b"lab.supervisord"})
 
 

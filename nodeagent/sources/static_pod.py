@@ -19,7 +19,7 @@ from nodeagent.pod.config.volume_files import referenced
 
 NAME_CHARACTERS_MAX = 253
 API_VOLUMES = ("persistent_volume_claim", "ephemeral")
-# By message, the fields whose defaults are part of a static pod's UID: the defaults of fe2eb58f. Never add one. The
+# By message, the fields whose defaults are part of a static pod's UID: the defaults of 0.1.1. Never add one. The
 # UID of an unchanged manifest would change, and the upgrade would restart its pod.
 _HASHED_DEFAULTS = {
     "PodSpec": "restart_policy dns_policy scheduler_name termination_grace_period_seconds security_context "

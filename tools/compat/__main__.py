@@ -1,7 +1,7 @@
 """Checks that the programs of every release keep working: Python, commands and flags, protos and metrics.
 
-python -m tools.compat                      compare the working tree with all releases
-python -m tools.compat release [COMMIT]     make a commit a release: record it, and list it in releases.txt
+python -m tools.compat                             compare the working tree with all releases
+python -m tools.compat release NUMBER [COMMIT]     make a commit a release: record it, and list it in releases.txt
 """
 
 from __future__ import annotations
@@ -47,32 +47,43 @@ def compare(root: Path) -> None:
     _fail_on(problems)
 
 
-def release(root: Path, name: str, format_version: int | None) -> None:
+def release(root: Path, number: str, name: str, format_version: int | None) -> None:
     """Record a commit and add it to the list, unless it breaks a promise."""
     recorded, last = _records(root), releases.releases(root)[-1]
+    last_number = releases.numbers(root)[last.name]
     commit = records.git(root, "rev-parse", "--verify", f"{name}^{{commit}}").strip()
     new = Release(commit, last.format_version if format_version is None else format_version)
     if commit not in records.git(root, "rev-list", "--ancestry-path", f"{last.commit}..HEAD").split():
-        raise SystemExit(f"{new.name} is not a commit of this branch after the last release, {last.name}")
+        raise SystemExit(f"{new.name} is not a commit of this branch after the last release, {last_number}")
     if new.format_version < last.format_version:
-        raise SystemExit(f"the format version cannot be lower than {last.format_version}, that of {last.name}")
+        raise SystemExit(f"the format version cannot be lower than {last.format_version}, that of {last_number}")
+    version = records.package_version(root, commit)
+    last_version = records.package_version(root, last.commit)
+    try:
+        releases.check_number(number, version, last_number, last_version)
+    except ValueError as error:
+        raise SystemExit(str(error)) from None
     current = records.surface_of_commit(root, commit, _modules(recorded))
     _fail_on(list(check.problems(recorded, current, check.read_contradictions(root))))
     records.write(root, new, current)
     with (root / LIST_NAME).open("a") as file:
         file.write(f"{new.commit} {new.format_version}\n")
-    print(f"recorded {len(current)} elements; commit {LIST_NAME} and {records.path_of(root, new).relative_to(root)}")
+    with (root / releases.PAGE).open("a") as file:
+        file.write(records.table_row(root, new, number))
+    record = records.path_of(root, new).relative_to(root)
+    print(f"recorded {len(current)} elements of release {number}; commit {LIST_NAME}, {releases.PAGE} and {record}")
 
 
 def main() -> None:
     """Run the command."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     command = parser.add_subparsers(dest="command").add_parser("release", prog="./dev release-api")
+    command.add_argument("number", help="the number of the release, such as 0.2.1")
     command.add_argument("commit", nargs="?", default="HEAD", help="default: HEAD")
     command.add_argument("--format-version", type=int, metavar="N", help="default: that of the last release")
     arguments = parser.parse_args()
     if arguments.command == "release":
-        release(ROOT, arguments.commit, arguments.format_version)
+        release(ROOT, arguments.number, arguments.commit, arguments.format_version)
     else:
         compare(ROOT)
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 import tempfile
+import tomllib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from tools import releases
+from tools import releases, source_version
 from tools.compat import commands, metrics, protos, python_api, surface
 from tools.compat.surface import Surface
 from tools.releases import Release
@@ -26,6 +28,20 @@ def git(root: Path, *words: str) -> str:
     if done.returncode != 0:
         raise SystemExit(f"git {' '.join(words)}: {done.stderr.strip()}")
     return done.stdout
+
+
+def package_version(root: Path, commit: str) -> str:
+    """Return the version of the packages that are built from a commit."""
+    if fixed := tomllib.loads(git(root, "show", f"{commit}:./pyproject.toml"))["project"].get("version"):
+        return str(fixed)
+    [series] = re.findall(r'^SERIES = "(.+)"', git(root, "show", f"{commit}:./tools/source_version.py"), re.MULTILINE)
+    return source_version.of_commit(git(root, "log", "-1", "--no-show-signature", "--format=%ct %H", commit), series)
+
+
+def table_row(root: Path, release: Release, number: str) -> str:
+    """Return the line of a release in the manual's table."""
+    date = git(root, "log", "-1", "--no-show-signature", "--format=%cs", release.commit).strip()
+    return f"| {number} | `{release.name}` | {date} | `{package_version(root, release.commit)}` |\n"
 
 
 def path_of(root: Path, release: Release) -> Path:
@@ -84,4 +100,6 @@ def rewritten(root: Path) -> Iterator[str]:
         if first and (not path.exists() or path.read_text() != git(root, "show", f"{first[0]}:./{name}")):
             yield f"the record of release {release.name} has changed; restore it: git checkout {first[0][:8]} {name}"
         elif not path.exists():
-            yield f"release {release.name} has no record; remove its line, and run ./dev release-api {release.name}"
+            yield f"release {release.name} has no record; remove its line, and run ./dev release-api"
+    if list(releases.numbers(root)) != [release.name for release in listed]:
+        yield f"{releases.PAGE} and {releases.LIST_NAME} list different releases; ./dev release-api writes both"

@@ -56,7 +56,7 @@ class SavedData:
     """The data of a claim in the repository.
 
     `required_bytes` is the size of a new local volume that holds it. `listing` is a further snapshot with the
-    listing, if live files changed after the first one was made. Backups of the release fcdb04bd have neither.
+    listing, if live files changed after the first one was made. Backups of the release 0.2.0 have neither.
     """
 
     snapshot: str
@@ -198,7 +198,7 @@ def _restore_device(restic: Restic, claim: MountedClaim, saved: SavedData, show:
 
 
 class _NoListing(Exception):
-    """The release fcdb04bd made the snapshot."""
+    """The release 0.2.0 made the snapshot."""
 
 
 def _restore_files(restic: Restic, claim: MountedClaim, saved: SavedData, show: Show) -> None:

@@ -1,4 +1,4 @@
-"""Makes a listing from restic's own records, for backups of the release fcdb04bd.
+"""Makes a listing from restic's own records, for backups of the release 0.2.0.
 
 Only `restic cat blob` prints hard links, devices and exact attributes, so each directory takes a call of restic.
 """

@@ -28,7 +28,7 @@ NODE_RETURNED = "NodeReturned"
 
 # Annotation of a replacement: the name of the pod that it was started for, or that the replaced pod was started for.
 REPLACES = "steersman.io/replaces"
-# Annotation of a pod whose toleration of 0 s is intended, and not the default of releases up to fe2eb58f.
+# Annotation of a pod whose toleration of 0 s is intended, and not the default of releases up to 0.1.1.
 IMMEDIATE_EVICTION = "steersman.io/immediate-eviction"
 
 SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})

@@ -51,7 +51,7 @@ def scaled(duration_s: float, interval_s: int) -> float:
 
 
 def interval_of(lease: Lease) -> int:
-    """Return the interval that a node has announced in its Lease; 0 if there is none, as up to release fcdb04bd."""
+    """Return the interval that a node has announced in its Lease; 0 if there is none, as up to release 0.2.0."""
     text = lease.metadata.annotations.get(INTERVAL, "")
     return min(int(text), INTERVAL_MAX_S) if text.isdecimal() and len(text) <= 2 else 0
 

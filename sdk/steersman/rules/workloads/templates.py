@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 def is_stored_form(stored: PodTemplateSpec, template: PodTemplateSpec) -> bool:
     """Return whether `stored` is the same pod template, except for defaults that differ between releases.
 
-    Both get the current defaults: during an upgrade they may come from apiservers of two releases. Release 33aeb18 also
+    Both get the current defaults: during an upgrade they may come from apiservers of two releases. Release 0.1.0 also
     wrote the defaults of pods into templates, such as requests from limits. The manifest of such a template has none of
     them, and makes the same pods.
     """
