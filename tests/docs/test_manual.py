@@ -12,7 +12,7 @@ from steersman import kinds
 
 from host.addons.catalog import ADDONS
 from tests.docs.programs import REPOSITORY
-from tools import generate_reference
+from tools import generate_reference, releases
 
 BLOCK = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 SOURCE_PATH = re.compile(r"[\w./-]+(\.(py|md|proto|sh|lua|toml|lock)|/)")
@@ -118,3 +118,26 @@ def test_kinds_that_are_listed_as_missing_are_not_served():
     missing = {kind for cell in re.findall(r"^\| ([A-Z][^|]*) \|", section, re.M) for kind in cell.split(", ")}
     assert "FlowSchema" in missing
     assert missing.isdisjoint(kind.kind for kind in kinds.built_in())
+
+
+def test_the_installation_names_the_addons_that_exist():
+    section = pages()["docs/install.md"].partition("\n## Addons\n")[2].partition("\n## ")[0]
+    assert set(re.findall(r"^\| \[([\w-]+)\]", section, re.M)) == set(ADDONS)
+
+
+def test_only_the_table_of_releases_names_their_commits():
+    # The directories of records and samples are named by commit.
+    commit = re.compile(rf"(?<!/)({'|'.join(each.commit[:7] for each in releases.releases())})")
+    sources = [name for name in files() if name.endswith(".py") and not name.startswith(("tests/", "tools/"))]
+    assert [name for name in (*pages(), *sources) if commit.search((REPOSITORY / name).read_text())] == [releases.PAGE]
+
+
+def test_the_changelog_has_a_section_for_each_release():
+    assert re.findall(r"^## Release (.*)", pages()["CHANGELOG.md"], re.M) == list(releases.numbers().values())[::-1]
+
+
+def test_commands_of_dev_exist():
+    cases = re.findall(r"^([a-z][a-z |-]*)\)$", (REPOSITORY / "dev").read_text(), re.M)
+    known = {word for case in cases for word in case.split(" | ")}
+    used = {(name, word) for name, text in pages().items() for word in re.findall(r"\./dev ([a-z][a-z-]*)", text)}
+    assert not [(name, word) for name, word in used if word not in known and name != "CHANGELOG.md"]

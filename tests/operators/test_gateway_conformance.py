@@ -25,7 +25,7 @@ CLASS = {
     "metadata": {"name": "steersman"},
     "spec": {"controllerName": "steersman.io/ingress"},
 }
-# The optional features that docs/ingress.md names.
+# The optional features that docs/tested.md counts.
 EXTENDED = (
     *("QueryParamMatching", "MethodMatching", "ResponseHeaderModification", "HostRewrite", "PathRewrite", "CORS"),
     *("PortRedirect", "SchemeRedirect", "PathRedirect", "RequestMirror", "RequestTimeout", "BackendTimeout"),
