@@ -25,8 +25,8 @@ from __future__ import annotations
 import base64
 import binascii
 import os
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -214,6 +214,27 @@ def save(path: Path, context: Context) -> None:
     Raises:
         ConfigError: a file exists there that is not a configuration, or is from a newer release.
     """
+    atomic_file.make_directory(path.parent, 0o700)
+    with _locked(path):
+        _save(path, context)
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[None]:
+    """Keep other processes from changing a file, where its directory can be locked. The file itself is replaced."""
+    with ExitStack() as stack:
+        with suppress(ImportError, OSError):
+            import fcntl
+
+            directory = os.open(path.parent, os.O_RDONLY)
+            stack.callback(os.close, directory)
+            # Other users could hold the lock of a directory that they can read, for ever.
+            if not os.fstat(directory).st_mode & 0o044:
+                fcntl.flock(directory, fcntl.LOCK_EX)
+        yield
+
+
+def _save(path: Path, context: Context) -> None:
     document: dict[str, Any] = {}
     if path.exists():
         try:
@@ -258,6 +279,11 @@ def remove(path: Path, name: str) -> None:
     Raises:
         ConfigError: a newer release has written the file.
     """
+    with _locked(path):
+        _remove(path, name)
+
+
+def _remove(path: Path, name: str) -> None:
     if not path.exists():
         return
     try:

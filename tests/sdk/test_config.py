@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import stat
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -61,3 +62,11 @@ def test_a_file_that_is_no_configuration_is_not_overwritten(tmp_path: Path) -> N
     assert path.read_text() == "- precious\n"
     with pytest.raises(ConfigError, match="steer up"):
         config.load(tmp_path / "none")
+
+
+def test_contexts_that_are_saved_at_the_same_time_all_stay(tmp_path: Path) -> None:
+    path = tmp_path / "steer" / "config"
+    names = [f"c{number}" for number in range(8)]
+    with ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(lambda name: config.save(path, context(name)), names))
+    assert [config.load(path, name).name for name in names] == names
