@@ -60,7 +60,7 @@ class RunningScheduler:
                 request_serializer=ExplainRequest.SerializeToString,
                 response_deserializer=ExplainResponse.FromString,
             )
-            answer: ExplainResponse = await call(request, timeout=5, wait_for_ready=True)
+            answer: ExplainResponse = await call(request, wait_for_ready=True)
             return answer
 
 

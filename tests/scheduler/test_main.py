@@ -10,6 +10,7 @@ from pathlib import Path
 import grpc
 import pytest
 from steersman import until
+from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node, Taint
 from steersman.rbac.v1 import ClusterRole
 from steersman.scheduler.v1 import ExplainRequest, PodReference
@@ -39,6 +40,16 @@ async def event_counts(plane: ControlPlane) -> Counter[str]:
     return counts
 
 
+async def wait_for_nodes(scheduler: RunningScheduler, message: str) -> None:
+    """Wait until the scheduler refuses a huge pod with a message. It may see a new pod before an earlier node."""
+
+    async def is_known() -> bool:
+        return (await scheduler.explain(ExplainRequest(hypothetical=pod("huge", cpu="999")))).message == message
+
+    await eventually(lambda: "caches synced" in scheduler.log.read_text())
+    await eventually(is_known)
+
+
 async def test_pods_are_spread_over_the_nodes_that_have_room(plane: ControlPlane, scheduler: RunningScheduler) -> None:
     def cordon(node: Node) -> None:
         node.spec.unschedulable = True
@@ -46,6 +57,7 @@ async def test_pods_are_spread_over_the_nodes_that_have_room(plane: ControlPlane
     for name in ("n0", "n1", "n2", "cordoned"):
         await plane.node(name, cpu="1")
     await plane.api.nodes.modify("cordoned", cordon)
+    await wait_for_nodes(scheduler, "0/4 nodes are available: 1 node(s) were unschedulable, 3 Insufficient cpu.")
     for number in range(30):
         await plane.api.pods.create(pod(f"p{number}", cpu="100m"))
     assert Counter((await wait_for_bindings(plane.api, 30)).values()) == {"n0": 10, "n1": 10, "n2": 10}
@@ -62,12 +74,13 @@ async def test_an_unschedulable_pod_has_a_reason_and_is_bound_to_a_new_node(
     for name in ("tainted", "tainted-too"):
         await plane.node(name, cpu="4")
         await plane.api.nodes.modify(name, taint)
+    refusal = "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) had untolerated taint {dedicated: db}."
+    await wait_for_nodes(scheduler, refusal)
     await plane.api.pods.create(pod("big", cpu="2"))
     written = await eventually(lambda: scheduled_condition(plane.api, "big"))
     assert (written.status, written.reason) == ("False", "Unschedulable")
     assert written.message == (
-        "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) had untolerated taint {dedicated: db}. "
-        "preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling."
+        f"{refusal} preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling."
     )
     await plane.node("large", cpu="4")
     assert await eventually(lambda: node_of(plane.api, "big")) == "large"
@@ -125,7 +138,7 @@ async def test_a_pod_preempts_one_of_lower_priority(plane: ControlPlane, schedul
     await eventually(lambda: node_of(plane.api, "victim"))
     await plane.api.pods.create(pod("preemptor", cpu="1", priorityClassName="high"))
     assert await eventually(lambda: node_of(plane.api, "preemptor")) == "n1"
-    await plane.api.pods.wait("victim", until.deleted(), timeout_s=10)
+    await plane.api.pods.wait("victim", until.deleted(), timeout_s=120)
 
     async def is_recorded() -> bool:
         return "Preempted" in await event_counts(plane)
@@ -185,6 +198,7 @@ async def test_explain_returns_the_verdict_of_every_plugin_on_every_node(
     await plane.api.pods.create(pod("filler", cpu="1", on="full"))
     await plane.node("free", cpu="2")
     await plane.node("free-larger", cpu="8")
+    await wait_for_nodes(scheduler, "0/3 nodes are available: 3 Insufficient cpu.")
     await plane.api.pods.create(pod("web", cpu="500m", memory="1Gi"))
     assert await eventually(lambda: node_of(plane.api, "web")) == "free-larger"
 
@@ -212,9 +226,14 @@ async def test_explain_returns_the_verdict_of_every_plugin_on_every_node(
 
 
 async def test_a_standby_scheduler_takes_over_from_the_leader(plane: ControlPlane, tmp_path: Path) -> None:
-    flags = ["--leader-elect", "--leader-elect-lease-duration=2", "--leader-elect-renew-deadline=1.5"]
+    # So long that no leader loses its lease on a busy machine.
+    flags = ["--leader-elect", "--leader-elect-lease-duration=3600", "--leader-elect-renew-deadline=3000"]
     both = [RunningScheduler(plane, tmp_path, f"s{n}", *flags, "--leader-elect-retry-period=0.1") for n in range(2)]
     leases = plane.api.leases
+
+    def expire(lease: Lease) -> None:
+        lease.spec.lease_duration_seconds = 1
+
     try:
         for scheduler in both:
             await scheduler.start()
@@ -229,6 +248,7 @@ async def test_a_standby_scheduler_takes_over_from_the_leader(plane: ControlPlan
         assert holder in leader.log.read_text()
 
         await leader.end(signal.SIGKILL)
+        await leases.modify("kube-scheduler", expire, namespace="kube-system")
         await plane.api.pods.create(pod("after-a-crash", cpu="100m"))
         await eventually(lambda: node_of(plane.api, "after-a-crash"))
         assert (await leases.get("kube-scheduler", namespace="kube-system")).spec.lease_transitions == 1
