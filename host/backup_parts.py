@@ -19,6 +19,7 @@ from typing_extensions import override
 from host import archive
 from host.archive import BackupError
 from host.membership.shared_keys import FILES
+from host.membership.store_command import client_endpoint
 from host.membership.store_members import read_statuses
 from host.plan.common_flags import initial_cluster
 from host.plan.identities import CLUSTER_AUTHORITY, STORE_AUTHORITY
@@ -33,7 +34,7 @@ class Member:
 
     Attributes:
         name: its name.
-        address: its address.
+        address: its address, with the port for clients if that is not the usual one.
         data: its data directory.
         prefix: the command that runs a program in its network.
     """
@@ -94,7 +95,7 @@ class Part:
 class Settings(Part):
     """The settings come first, because a restore needs them before all else. It writes them anew."""
 
-    names = r"lab\.json|machine\.json"
+    names = r"lab\.json|machine\.json|simulated\.json"
 
     @override
     def collect(self, places: Places, scratch: Path) -> Mapping[str, Path]:
@@ -162,7 +163,7 @@ class Store(Part):
 
     @override
     def prepare(self, places: Places, extracted: Path) -> None:
-        cluster = initial_cluster({member.name: member.address for member in places.members})
+        cluster = initial_cluster({member.name: client_endpoint(member.address)[0] for member in places.members})
         restore = archive.restore_etcd if places.is_etcd else archive.restore_store
         flags = [f"--initial-cluster-token={places.cluster_token}"]
         flags += [] if places.is_etcd else [f"--min-revision={places.revision_min}"]

@@ -16,6 +16,7 @@ process removes everything except its files.
     up.py, down.py   start and deletion of a lab
     drivers/         `steer lab`: one interface for namespaces, virtual machines and ssh
     qemu/, uml/      virtual machines, and in virtual/ the parts that they share
+    simulated/       a cluster without containers or privileges
     remote/          clusters of machines that ssh reaches
     commands/        `steer up` and `steer lab`; `operations/` has the commands for clusters that exist
 """

@@ -41,6 +41,11 @@ def base_directory() -> Path:
     return Path(os.environ.get(ROOT_VARIABLE) or ROOT)
 
 
+def base_of_user() -> Path:
+    """Return the directory of the user's own labs."""
+    return Path(os.environ.get(ROOT_VARIABLE) or Path.home() / ".steer" / "lab")
+
+
 def address_ipv6(machine: Machine) -> IPv6Address:
     """Return a machine's IPv6 address on the fabric, if the lab has both IP families."""
     return FABRIC_NETWORK_IPV6[int(machine.address) - int(FABRIC_NETWORK[0])]
@@ -68,7 +73,8 @@ class Lab:
             )
         longest = self.home / "machines" / "n32" / "nodeagent" / "plugins_registry" / "local.sock"
         if len(str(longest)) > SOCKET_PATH_MAX:
-            raise LayoutError(f"{self.home} is too long a path for sockets below it")
+            remedy = f"{ROOT_VARIABLE}=DIRECTORY names another place for clusters"
+            raise LayoutError(f"{self.home} is too long a path for sockets below it; {remedy}")
 
     @property
     def home(self) -> Path:

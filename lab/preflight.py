@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from host import requirements
+from host import privileges, requirements
 from host.doctor import machine_checks
 from host.doctor.machine_checks import Needs
 from host.plan.cluster_settings import ClusterSettings
-from host.requirements import KERNEL_TRIALS
+from host.requirements import KERNEL_TRIALS, RequirementsMissing
 from lab import registry, uplink
 from lab.layout import ROOT, ROOT_VARIABLE
 
@@ -22,7 +22,8 @@ def check(settings: ClusterSettings) -> None:
     Raises:
         RequirementsMissing: something is missing; it lists everything.
     """
-    requirements.check_root("for network namespaces and containers")
+    if missing := privileges.find_missing():
+        raise RequirementsMissing([f"{missing}. steer up --simulated needs no privileges, and runs no containers"])
     machine_checks.require(needs(settings))
 
 
@@ -36,3 +37,12 @@ def needs(settings: ClusterSettings) -> Needs:
     trials = (*KERNEL_TRIALS, *requirements.trials_for(settings))
     devices = {} if settings.offline else {TUN: "for access to registries (not needed with --offline)"}
     return Needs(programs, trials, Path(os.environ.get(ROOT_VARIABLE) or ROOT), devices)
+
+
+def find_missing() -> list[str]:
+    """Return the missing requirements without which no lab runs, whatever its settings are."""
+    return [each for found in machine_checks.findings(needs(ClusterSettings(offline=True))) for each in found.failures]
+
+
+if __name__ == "__main__":
+    print("; ".join(find_missing()))

@@ -17,6 +17,7 @@ class Kind(Enum):
     VIRTUAL = "a lab of virtual machines"
     INSTALLED = "installed on this machine"
     SSH = "a lab of machines that ssh reaches"
+    SIMULATED = "simulated, and runs no containers"
 
 
 class Effect(Enum):

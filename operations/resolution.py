@@ -21,14 +21,15 @@ from host.commands.admin import config_path
 from lab import layout, state_file
 from lab.commands.lab import ssh_driver, virtual_driver
 from lab.drivers import virtual
-from lab.qemu import rootless
 from lab.remote import known_labs
+from lab.simulated import state as simulated
 from operations import choice
 from operations.choice import AmbiguousCluster, Candidate, ContextFacts, Effect, Kind, NoSuchCluster
 from operations.cluster import Cluster
 from operations.installed import InstalledCluster
 from operations.namespace_lab import NamespaceLab
 from operations.remote_lab import RemoteLab
+from operations.simulated_lab import SimulatedLab
 
 
 def resolve(ctx: click.Context, name: str | None, effect: Effect, kinds: Collection[Kind] = tuple(Kind)) -> Cluster:
@@ -75,6 +76,8 @@ def _open(ctx: click.Context, chosen: Candidate) -> Cluster:
     match chosen.kind:
         case Kind.NAMESPACES if known := state_file.read(layout.Lab(chosen.name)):
             return NamespaceLab(*known, path)
+        case Kind.SIMULATED if simulation := simulated.read(simulated.locate(chosen.name)):
+            return SimulatedLab(simulation, path)
         case Kind.VIRTUAL if driver := virtual_driver(ctx, chosen.name):
             return RemoteLab(driver, path)
         case Kind.INSTALLED if machine := _read_machine():
@@ -107,12 +110,14 @@ def _candidates(ctx: click.Context) -> list[Candidate]:
 
 
 def _labs() -> Iterator[Candidate]:
-    bases = {layout.base_directory(), *([rootless.base_of_user()] if os.geteuid() != 0 else [])}
+    bases = {layout.base_directory(), *([layout.base_of_user()] if os.geteuid() != 0 else [])}
     for home in sorted(home for base in bases if os.access(base, os.R_OK) for home in base.iterdir()):
         with suppress(layout.LayoutError):
             lab = layout.Lab(home.name, base=home.parent)
             if os.access(lab.state, os.F_OK):
                 yield Candidate(lab.name, Kind.NAMESPACES, _keys(lab.pki / "ca.crt"))
+            elif simulated.exists(lab):
+                yield Candidate(lab.name, Kind.SIMULATED, _keys(lab.pki / "ca.crt"))
             elif os.access(home / virtual.FILE, os.F_OK):
                 yield Candidate(lab.name, Kind.VIRTUAL)
 

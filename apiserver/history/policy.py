@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from steersman.rules.nodes import simulated
+
 from apiserver.authn.user import NODE_PREFIX, User
 from apiserver.registry.system_fields import copy_of
 from component_base.api_object import ApiObject
@@ -31,6 +33,7 @@ _COMPONENTS = frozenset(
         "system:ingress",
         "system:kube-controller-manager",
         "system:kube-scheduler",
+        simulated.USER,
     }
 )
 # Their updates complete the creation of restored objects. An undo of a replaced claim means its deletion, not these.

@@ -20,7 +20,7 @@ def show(states: Mapping[str, str]) -> None:
     from host.addons.catalog import ADDONS, BUILT_IN
 
     rows = [[addon.name, states.get(addon.name, "disabled"), addon.summary] for addon in ADDONS.values()]
-    rows += [[each, "always", summary] for each, summary in BUILT_IN.items()]
+    rows += [[each, states.get(each, "always"), summary] for each, summary in BUILT_IN.items()]
     click.echo(printers.format_table(["NAME", "STATE", "DESCRIPTION"], rows))
 
 

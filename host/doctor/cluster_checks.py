@@ -14,6 +14,7 @@ from steersman.client import Api
 from steersman.config import Context
 from steersman.core.v1 import Node, Pod
 from steersman.rules.conditions import is_ready
+from steersman.rules.nodes.simulated import NO_CONTAINERS, is_simulated
 
 from host.doctor import diagnosis
 from host.doctor import probe_objects as objects
@@ -66,6 +67,9 @@ async def check_cluster(api: Api, context: Context, names: Sequence[str], report
         raise CommandError(f"the cluster has no node {unknown[0]!r}; steer get nodes lists them")
     report(Finding("apiserver", f"{context.server} answers from its store (context {context.name!r})"))
     report(diagnosis.of_nodes(nodes))
+    if any(map(is_simulated, nodes)):
+        report(Finding("data path", warnings=[f"not tried: {NO_CONTAINERS}"]))
+        return
     ready = [node for node in nodes if is_ready(node) and (not names or node.metadata.name in names)]
     tried = sorted(ready, key=lambda node: ROLE_LABEL not in node.metadata.labels)[:NODES_MAX]
     if not tried:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from steersman.core.v1 import Node
 from steersman.rules.conditions import condition
 from steersman.rules.nodes.heartbeats import AGENT_STOPPED
+from steersman.rules.nodes.simulated import is_simulated
 
 from host.doctor.finding import Finding
 from host.doctor.probe_objects import OK, REFUSED, SILENT
@@ -96,6 +97,8 @@ def of_nodes(nodes: Sequence[Node]) -> Finding:
 
 
 def _not_ready(node: Node) -> str:
+    if is_simulated(node):
+        return "stopped or cut off in the simulation; see steer status"
     ready = condition(node, "Ready")
     if ready is None or ready.status == "Unknown":
         return (

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from host import requirements
+from host import privileges, requirements
 from host.doctor import kernel, trials
 from host.doctor.finding import Finding
 from host.requirements import RequirementsMissing, Trial
@@ -96,13 +96,16 @@ def check_kernel_features(needs: Needs) -> Finding:
     """Try namespaces, devices and packet filters."""
     if requirements.missing_programs(needs.programs, {}):
         return Finding("kernel features", warnings=["not tried while programs are missing"])
+    failures = requirements.failed_trials(needs.trials)
+    if failures and (privilege := privileges.find_missing()):
+        return Finding("privileges", failures=[privilege])
     warnings = [
         f"{consequence} without {missing}"
         for consequence, trial in OPTIONAL_TRIALS.items()
         for missing in requirements.failed_trials([trial])
     ]
     summary = f"Linux {platform.release()} has namespaces, bridges, NAT, nftables and VXLAN"
-    return Finding("kernel features", summary, requirements.failed_trials(needs.trials), warnings)
+    return Finding("kernel features", summary, failures, warnings)
 
 
 def check_cgroups(needs: Needs) -> Finding:

@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from host.deadline import Deadline
-from host.membership.store_command import STEER_STORE, store_command
+from host.membership.store_command import STEER_STORE, client_endpoint, store_command
 from host.membership.store_status import StoreMember, StoreStatus, members_of
-from host.plan.common_flags import STORE_PEER_PORT, STORE_PORT
+from host.plan.common_flags import STORE_PEER_PORT
 from host.subprocesses import CommandFailed, run
 
 T = TypeVar("T")
@@ -44,7 +44,7 @@ def read_statuses(servers: Sequence[str], pki: Path, prefix: Sequence[str] = ())
         try:
             if not prefix:
                 # Much cheaper than the program, which callers would otherwise start in a loop.
-                socket.create_connection((server, STORE_PORT), CONNECT_S).close()
+                socket.create_connection(client_endpoint(server), CONNECT_S).close()
             return StoreStatus.parse(run(*prefix, *store_command(server, pki, "status")))
         except (OSError, CommandFailed):
             return None

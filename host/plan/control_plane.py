@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from host.plan.cluster_settings import HISTORY_MB, ClusterSettings
@@ -41,6 +41,8 @@ class ControlPlane:
         peer_config: a client configuration that lists all apiservers; None: the store is never replaced.
         moved_peers: addresses at which the store looks for members that have moved.
         member_marker: a file that keeps the store from starting empty once it has had data.
+        ports: other ports in place of the usual ones, where clusters share an address.
+        is_simulated: whether the cluster has neither pods that call the apiserver, nor a database of metrics.
     """
 
     settings: ClusterSettings
@@ -57,6 +59,12 @@ class ControlPlane:
     peer_config: Path | None = None
     moved_peers: Sequence[str] = ()
     member_marker: Path | None = None
+    ports: Mapping[int, int] = field(default_factory=dict)
+    is_simulated: bool = False
+
+    def at(self, usual_port: int, host: str = "") -> str:
+        """Return "host:port" of the service with a usual port, on this control plane by default."""
+        return f"{host or self.address}:{self.ports.get(usual_port, usual_port)}"
 
     @property
     def cloud_socket(self) -> Path:
@@ -91,15 +99,15 @@ def apiserver(control: ControlPlane) -> Program:
     store_client, history_mb = pki / "apiserver-store-client.pem", control.settings.history_mb
     command = python(
         "apiserver",
-        f"--bind-address={address}:{APISERVER_PORT}",
+        f"--bind-address={control.at(APISERVER_PORT)}",
         f"--socket={control.sockets / 'apiserver.sock'}",
-        f"--metrics-address={address}:6442",
-        f"--advertise-address={address}",
+        f"--metrics-address={control.at(6442)}",
+        "--metrics-url=" if control.is_simulated else f"--advertise-address={address}",
         f"--workers={control.workers}",
         f"--service-cluster-ip-range={control.settings.service_networks}",
         f"--service-account-signing-key-file={pki / 'sa.key'}",
         f"--encryption-provider-config={pki / 'encryption.yaml'}",
-        f"--etcd-servers={','.join(f'https://{each}:{STORE_PORT}' for each in stores)}",
+        f"--etcd-servers={','.join(f'https://{control.at(STORE_PORT, each)}' for each in stores)}",
         f"--etcd-cafile={pki / 'store-ca.crt'}",
         f"--etcd-certfile={store_client}",
         f"--etcd-keyfile={store_client}",
@@ -114,13 +122,14 @@ def apiserver(control: ControlPlane) -> Program:
 
 def scheduler(control: ControlPlane) -> Program:
     """Return the scheduler."""
-    address, pki, ca = control.address, control.pki, control.pki / "ca.crt"
+    pki = control.pki
+    ca = pki / "ca.crt"
     command = python(
         "scheduler",
         f"--config={pki / 'scheduler'}.config",
-        f"--bind-address={address}:10259",
+        f"--bind-address={control.at(10259)}",
         f"--socket={control.sockets / 'scheduler.sock'}",
-        f"--metrics-address={address}:10251",
+        f"--metrics-address={control.at(10251)}",
         *control.election,
         *tls(pki / "scheduler.pem", ca),
     )
@@ -129,12 +138,13 @@ def scheduler(control: ControlPlane) -> Program:
 
 def controllers(control: ControlPlane) -> Program:
     """Return the controller-manager."""
-    address, pki, ca = control.address, control.pki, control.pki / "ca.crt"
+    pki = control.pki
+    ca = pki / "ca.crt"
     command = python(
         "controllers",
         f"--config={pki / 'controllers'}.config",
-        f"--bind-address={address}:10257",
-        f"--metrics-address={address}:10252",
+        f"--bind-address={control.at(10257)}",
+        f"--metrics-address={control.at(10252)}",
         f"--cluster-cidr={control.settings.pod_networks}",
         f"--node-monitor-grace-period={control.settings.timers.lease_grace_s:g}",
         f"--root-ca-file={ca}",
@@ -151,12 +161,12 @@ def controllers(control: ControlPlane) -> Program:
 
 def cloud_controllers(control: ControlPlane, *flags: str, provider: str = "") -> Program:
     """Return the cloud-controller-manager. It calls the provider at an address, or else at the machine's socket."""
-    address, pki = control.address, control.pki
+    pki = control.pki
     command = python(
         "controllers.cloud",
         f"--config={pki / 'cloud-controllers'}.config",
-        f"--bind-address={address}:10258",
-        f"--metrics-address={address}:10253",
+        f"--bind-address={control.at(10258)}",
+        f"--metrics-address={control.at(10253)}",
         f"--cloud-provider={provider or f'unix:{control.cloud_socket}'}",
         "--cloud-provider-server-name=cloud-provider",
         *flags,
@@ -195,7 +205,7 @@ def store(control: ControlPlane) -> Program:
 
 def _store(control: ControlPlane) -> list[str]:
     address, identity, authority = control.address, control.pki / "store.pem", control.pki / "store-ca.crt"
-    client_url, peer_url = f"https://{address}:{STORE_PORT}", f"https://{address}:{STORE_PEER_PORT}"
+    client_url, peer_url = f"https://{control.at(STORE_PORT)}", f"https://{control.at(STORE_PEER_PORT)}"
     name = next(name for name, each in control.members.items() if each == address)
     flags = [
         f"--name={name}",
@@ -211,7 +221,7 @@ def _store(control: ControlPlane) -> list[str]:
         f"--peer-key-file={identity}",
         f"--peer-trusted-ca-file={authority}",
         "--peer-cert-allowed-cn=store",
-        f"--listen-metrics-urls=https://{address}:2381",
+        f"--listen-metrics-urls=https://{control.at(2381)}",
         *(["--initial-cluster-state=existing"] if control.is_joining else []),
         *control.settings.timers.flags("store"),
     ]

@@ -26,6 +26,7 @@ class Program:
         oom_score_adj: the lower, the later the kernel's OOM killer takes it; 0: as any other program.
         environment_file: lines `NAME='VALUE'`, read at each start. Unlike a unit, it can hold credentials.
         guard: for a program that is not Steersman's, a command that checks something and then runs its arguments.
+        priority: a supervisor starts lower values first; 0: after those, in the order of names.
     """
 
     name: str
@@ -35,6 +36,7 @@ class Program:
     oom_score_adj: int = 0
     environment_file: Path | None = None
     guard: Sequence[str] = ()
+    priority: int = 0
 
     @property
     def is_own(self) -> bool:

@@ -29,7 +29,7 @@ START_S, STOP_S = 20.0, 30.0
 _SUPERVISOR = """\
 [supervisord]
 nodaemon = true
-user = root
+{user}
 logfile = {logs}/supervisord.log
 logfile_maxbytes = 1MB
 logfile_backups = 1
@@ -66,11 +66,15 @@ def configuration(machine: Machine, programs: Sequence[Program], *, log_level: s
 
     With `build`, a version of Steersman, `read_changes` reports its services as changed if they run another one.
     """
-    text = _SUPERVISOR.format(logs=machine.logs, home=machine.home, socket=machine.supervisor_socket)
+    # The setting only silences a warning for root. The user of a container may have no name.
+    user = "user = root" if os.geteuid() == 0 else ""
+    text = _SUPERVISOR.format(user=user, logs=machine.logs, home=machine.home, socket=machine.supervisor_socket)
     for program in programs:
         # A percent sign begins an expansion in supervisor's files.
         command = shlex.join(program.nice_words(log_level)).replace("%", "%%")
         text += _PROGRAM.format(name=program.name, command=command, logs=machine.logs, stop_wait_s=program.stop_wait_s)
+        if program.priority:
+            text += f"priority = {program.priority}\n"
         variables = [f'{oom_score.VARIABLE}="{program.oom_score_adj}"'] if program.oom_score_adj else []
         if build and program.is_own:
             variables.append(_build_variable(build))

@@ -6,7 +6,6 @@ import asyncio
 import time
 from collections.abc import Mapping
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +16,8 @@ from host.commands.admin import config_path
 from host.commands.errors import explained
 from host.commands.setting_options import given, setting_options
 from host.plan.cluster_settings import UP, ClusterSettings
-from lab.layout import DEFAULT_NAME
+from lab.layout import DEFAULT_NAME, NODES_MAX
+from lab.simulated import state
 
 if TYPE_CHECKING:
     from host.progress import Progress
@@ -37,6 +37,7 @@ Examples:
   steer up                      start three nodes, or restart the cluster after a reboot
   steer up --nodes 5            add two nodes to the running cluster
   steer up --control-planes 3   survive the loss of any machine
+  steer up --simulated          without root: a real control plane, and nodes without containers
   steer up --demo               also run an example web service
   steer up --listen 192.0.2.10  let other computers use it
   steer up --name second        start a second cluster
@@ -44,13 +45,19 @@ Examples:
 """
 )
 @name_option
-@click.option("--nodes", type=click.IntRange(1, 32), metavar="N", help="Number of nodes.  [default: 3, or as before]")
+@click.option(
+    "--nodes",
+    type=click.IntRange(1, state.NODES_MAX),
+    metavar="N",
+    help=f"Number of nodes; more than {NODES_MAX} only if simulated.  [default: 3, or as before]",
+)
 @click.option(
     "--control-planes",
     type=int,
     metavar="N",
     help="Machines with a control plane: 1, 3 or 5. Three tolerate the failure of one.  [default: 1]",
 )
+@click.option("--simulated", is_flag=True, help="Simulate the nodes: no container runs, and no root is needed.")
 @click.option("--demo", is_flag=True, help="Apply examples/web.yaml and show its responses.")
 @setting_options(UP)
 @click.option("--fresh", is_flag=True, help="Delete an existing cluster with all of its data first.")
@@ -62,6 +69,7 @@ def up(
     name: str,
     nodes: int | None,
     control_planes: int | None,
+    simulated: bool,
     demo: bool,
     fresh: bool,
     yes: bool,
@@ -72,67 +80,104 @@ def up(
     Creates missing parts, starts stopped ones, and upgrades services of another version while pods run on. Existing
     objects, data and certificates stay. The network of this machine is not changed.
     """
-    import steersman
     from steersman.server import logs
+
+    from lab.commands import simulated as simulated_command
+
+    with explained():
+        # Hide the SDK's retries while the apiserver starts.
+        logs.configure("steer", level="error")
+        config = config_path(ctx)
+        if simulated:
+            simulated_command.check_flags(given(values), control_planes)
+            if fresh and state.locate(name).home.exists():
+                _delete(name, config, yes)
+            simulated_command.start(name, nodes, given(values), config, with_demo=demo)
+            return
+        if nodes is not None and nodes > NODES_MAX:
+            raise click.BadParameter(
+                f"{nodes} is not in the range 1<=x<={NODES_MAX}, without --simulated.", ctx, param_hint="'--nodes'"
+            )
+        if not fresh and state.exists(state.locate(name)):
+            raise CommandError(
+                f"the cluster {name!r} is simulated; steer up --simulated starts it, and steer up --fresh deletes it "
+                "and creates one with real nodes"
+            )
+        _start(name, nodes, control_planes, given(values), config, demo=demo, fresh=fresh, yes=yes)
+
+
+def _delete(name: str, config: Path, is_confirmed: bool) -> None:
+    """Delete the cluster with a name if there is one, after a question."""
+    from lab.down import delete, has_anything
+
+    if has_anything(name):
+        if not is_confirmed:
+            click.confirm(f"Delete the cluster {name!r} with all of its objects, data and certificates?", abort=True)
+        delete(name, config)
+
+
+def _start(
+    name: str,
+    nodes: int | None,
+    control_planes: int | None,
+    values: dict[str, object],
+    config: Path,
+    *,
+    demo: bool,
+    fresh: bool,
+    yes: bool,
+) -> None:
+    """Start a lab of namespaces, or change it by the flags, and tell the user."""
+    import steersman
 
     from host.commands.admin import explain_sudo
     from host.progress import Progress
     from lab import preflight, registry, state_file
     from lab.addons import update_objects
-    from lab.down import take_down
     from lab.drivers import virtual
     from lab.layout import Lab
     from lab.up import bring_up
 
-    with explained():
-        # Hide the SDK's retries while the apiserver starts.
-        logs.configure("steer", level="error")
-        progress = Progress()
-        config = config_path(ctx)
-        if other := virtual.recorded(name):
-            raise CommandError(f"the lab {name!r} has the driver {other.driver}; steer lab up {name} starts it")
-        known = None if fresh else state_file.read(Lab(name))
-        changed = _checked(given(values))
-        lab, settings = _wanted(name, nodes, control_planes, known, changed)
-        preflight.check(settings)
-        if fresh and state_file.has_remains(lab):
-            if not yes:
-                click.confirm(
-                    f"Delete the cluster {name!r} with all of its objects, data and certificates?", abort=True
-                )
-            with state_file.locked(lab), progress.step(f"deleting the cluster {name!r}"):
-                take_down(lab, config)
-        settings = registry.with_port(settings)
-        with asyncio.Runner() as runner:
-            with state_file.locked(lab):
-                if known is not None and known[1].etcd != settings.etcd:
-                    _move_store(known[0], known[1], settings, progress)
-                changes = bring_up(lab, settings, config, progress, runner)
-                before = ClusterSettings() if known is None else known[1]
-                if before.addons != settings.addons or changes.is_upgrade:
-                    update_objects(lab, before, settings, progress, runner)
-                if known is not None and not settings.cloud:
-                    runner.run(_remove_cloud(lab))
-            took = time.monotonic() - progress.started
-            if known is None:
-                click.echo(f"The cluster {name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)
-            elif changes.is_upgrade:
-                click.echo(f"The cluster {name!r} runs version {steersman.__version__} after {took:.1f} s.", err=True)
-            elif changes:
-                click.echo(f"The cluster {name!r} is up again after {took:.1f} s, with its objects and data.", err=True)
-            else:
-                click.echo(f"The cluster {name!r} is already running; nothing was changed.")
-            _warn_of_failures(lab)
-            explain_sudo()
-            if changed.get("listen"):
-                click.echo(
-                    f"Other computers reach the cluster at {settings.listen}, as its administrators, with the client "
-                    f"configuration {lab.remote_config}; copy it to ~/.steer/config there."
-                )
-            if demo:
-                _demo(lab, progress, runner)
-        if changes or demo:
-            _next_steps(name, demo, settings.registry_port)
+    progress = Progress()
+    if other := virtual.recorded(name):
+        raise CommandError(f"the lab {name!r} has the driver {other.driver}; steer lab up {name} starts it")
+    known = None if fresh else state_file.read(Lab(name))
+    changed = _checked(values)
+    lab, settings = _wanted(name, nodes, control_planes, known, changed)
+    preflight.check(settings)
+    if fresh:
+        _delete(name, config, yes)
+    settings = registry.with_port(settings)
+    with asyncio.Runner() as runner:
+        with state_file.locked(lab):
+            if known is not None and known[1].etcd != settings.etcd:
+                _move_store(known[0], known[1], settings, progress)
+            changes = bring_up(lab, settings, config, progress, runner)
+            before = ClusterSettings() if known is None else known[1]
+            if before.addons != settings.addons or changes.is_upgrade:
+                update_objects(lab, before, settings, progress, runner)
+            if known is not None and not settings.cloud:
+                runner.run(_remove_cloud(lab))
+        took = time.monotonic() - progress.started
+        if known is None:
+            click.echo(f"The cluster {name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)
+        elif changes.is_upgrade:
+            click.echo(f"The cluster {name!r} runs version {steersman.__version__} after {took:.1f} s.", err=True)
+        elif changes:
+            click.echo(f"The cluster {name!r} is up again after {took:.1f} s, with its objects and data.", err=True)
+        else:
+            click.echo(f"The cluster {name!r} is already running; nothing was changed.")
+        _warn_of_failures(lab)
+        explain_sudo()
+        if changed.get("listen"):
+            click.echo(
+                f"Other computers reach the cluster at {settings.listen}, as its administrators, with the client "
+                f"configuration {lab.remote_config}; copy it to ~/.steer/config there."
+            )
+        if demo:
+            _demo(lab, progress, runner)
+    if changes or demo:
+        _next_steps(name, demo, settings.registry_port)
 
 
 async def _remove_cloud(lab: Lab) -> None:
@@ -215,23 +260,12 @@ def _wanted(
 
 
 def _demo(lab: Lab, progress: Progress, runner: asyncio.Runner) -> None:
-    from steer.columns import registry
-    from steer.output import printers
-    from steersman import kinds
-
+    from lab.certificates import admin_context
     from lab.commands import demo
 
     with progress.step("applying examples/web.yaml, waiting for its pods"):
-        example = runner.run(demo.apply(lab))
-    now = datetime.now(UTC)
-    for title, kind, objects in (
-        ("steer get nodes -o wide", kinds.by_api("v1", "Node"), example.nodes),
-        ("steer get pods -o wide", kinds.by_api("v1", "Pod"), example.pods),
-    ):
-        chosen = registry.columns(kind, wide=True, with_namespace=False)
-        rows = [registry.cells(obj, chosen, now) for obj in registry.order(kind, objects)]
-        click.echo(f"\n$ {title}")
-        click.echo(printers.format_table([column.heading for column in chosen], rows))
+        example = runner.run(demo.apply(admin_context(lab)))
+    demo.show(example)
     click.echo(f"\nRequests from node n1 to the Service at {example.service}:")
     answered = demo.answers(lab, example)
     for answer in answered:
@@ -242,16 +276,12 @@ def _demo(lab: Lab, progress: Progress, runner: asyncio.Runner) -> None:
 
 
 def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
-    from host.commands.admin import steer_command
+    from lab.commands.demo import example_step, show_next_steps
 
     chosen = "" if name == DEFAULT_NAME else f" --name {name}"
     steps = [
         ("get pods -A -o wide", "list pods with their nodes"),
-        *(
-            [("scale deploy/web --replicas 5", "scale the example")]
-            if demo
-            else [("apply -f examples/web.yaml", "run an example")]
-        ),
+        example_step(is_applied=demo),
         ("describe node n1", "show details of a node"),
         *(
             [(f"image push app:1{chosen}", f"for pods: image: localhost:{registry_port}/app:1")]
@@ -260,8 +290,4 @@ def _next_steps(name: str, demo: bool, registry_port: int | None) -> None:
         ),
         (f"down{chosen}", "delete the cluster and its data"),
     ]
-    shown = steer_command()
-    click.echo("\nNext:")
-    width = max(len(words) for words, _ in steps)
-    for words, why in steps:
-        click.echo(f"  {shown} {words:<{width}}   # {why}")
+    show_next_steps(steps)

@@ -5,16 +5,19 @@ from __future__ import annotations
 import sys
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+import click
+from steersman import kinds
 from steersman.client import connect
-from steersman.manifests import files
+from steersman.config import Context
 
+from host.commands.admin import steer_command
 from host.deadline import Deadline, wait_for
 from host.subprocesses import CommandFailed, run
 from lab import network
-from lab.certificates import admin_context
 from lab.layout import Lab
 from lab.machines.readiness import LabFailed
 
@@ -42,15 +45,17 @@ class Example:
     nodes: list[Any]
 
 
-async def apply(lab: Lab, manifest: Path = MANIFEST) -> Example:
+async def apply(context: Context, manifest: Path = MANIFEST) -> Example:
     """Apply the example and wait until all of its pods are ready.
 
     Raises:
         LabFailed: they are not ready in time.
         ManifestError: the example cannot be read.
     """
+    from steersman.manifests import files
+
     manifests = files.read([str(manifest)])
-    async with connect(admin_context(lab)) as api:
+    async with connect(context) as api:
         applied = [await api.resource(type(m.obj)).apply(m.obj, field_manager="steer", force=True) for m in manifests]
         deployment = next(obj for obj in applied if type(obj).__name__ == "Deployment")
         service = next(obj for obj in applied if type(obj).__name__ == "Service")
@@ -72,6 +77,38 @@ async def apply(lab: Lab, manifest: Path = MANIFEST) -> Example:
         pods = await api.pods.list(namespace=namespace, label_selector=selector)
         nodes = await api.nodes.list()
     return Example(f"{service.spec.cluster_ip}:{service.spec.ports[0].port}", pods, nodes)
+
+
+def show(example: Example) -> None:
+    """Print the nodes and the example's pods."""
+    from steer.columns import registry
+    from steer.output import printers
+
+    now = datetime.now(UTC)
+    for title, kind, objects in (
+        ("steer get nodes -o wide", kinds.by_api("v1", "Node"), example.nodes),
+        ("steer get pods -o wide", kinds.by_api("v1", "Pod"), example.pods),
+    ):
+        chosen = registry.columns(kind, wide=True, with_namespace=False)
+        rows = [registry.cells(obj, chosen, now) for obj in registry.order(kind, objects)]
+        click.echo(f"\n$ {title}")
+        click.echo(printers.format_table([column.heading for column in chosen], rows))
+
+
+def example_step(*, is_applied: bool) -> tuple[str, str]:
+    """Return the next command for the example, and its purpose."""
+    if is_applied:
+        return "scale deploy/web --replicas 5", "scale the example"
+    return "apply -f examples/web.yaml", "run an example"
+
+
+def show_next_steps(steps: list[tuple[str, str]]) -> None:
+    """Print commands of `steer` with their purposes."""
+    shown = steer_command()
+    click.echo("\nNext:")
+    width = max(len(words) for words, _ in steps)
+    for words, why in steps:
+        click.echo(f"  {shown} {words:<{width}}   # {why}")
 
 
 def ask(lab: Lab, url: str) -> str:

@@ -108,13 +108,17 @@ def _driver(ctx: click.Context, reference: str) -> Driver:
     from host.progress import Progress
     from lab import state_file
     from lab.drivers.netns import NetnsDriver
+    from lab.drivers.simulated import SimulatedDriver
     from lab.layout import Lab
+    from lab.simulated import state
 
     # Hide the SDK's retries while the apiserver starts.
     logs.configure("steer", level="error")
     described = _described(reference)
     if described is None:
         return ssh_driver(ctx, Path(reference))
+    if simulation := state.read(state.locate(described.name)):
+        return SimulatedDriver(simulation, config_path(ctx), Progress())
     known = state_file.read(Lab(described.name))
     if known is None and (driver := virtual_driver(ctx, described.name)):
         return driver
@@ -133,9 +137,9 @@ Examples:
 @_lab
 @click.option(
     "--driver",
-    type=click.Choice(["netns", "qemu", "uml"]),
+    type=click.Choice(["netns", "qemu", "uml", "simulated"]),
     help="netns: namespaces; qemu: virtual machines with Debian; uml: lighter ones with the programs of this "
-    "computer.  [default: netns, or as before]",
+    "computer; simulated: no containers.  [default: netns, or as before]",
 )
 @click.option("--control-planes", type=int, metavar="N", help="Machines with a control plane: 1, 3 or 5.  [default: 1]")
 @click.option("--nodes", type=int, metavar="N", help="Number of nodes.  [default: 3, or as before]")
@@ -159,6 +163,7 @@ def up(
     from lab.commands import cluster
     from lab.drivers import description
     from lab.layout import Lab
+    from lab.simulated import state
 
     with explained():
         described = _described(lab)
@@ -176,11 +181,15 @@ def up(
         )
         if _file_of(lab) is None and driver is None and (known := virtual_driver(ctx, described.name)):
             described = replace(described, driver=known.driver)
+        if described.driver != description.SIMULATED and state.exists(state.locate(described.name)):
+            if _file_of(lab) is not None or driver is not None:
+                raise CommandError(f"the lab {described.name!r} is simulated; choose another name for this one")
+            described = replace(described, driver=description.SIMULATED)
         if described.driver == description.UML and offline is False:
             raise CommandError("machines of the driver uml have no way out; the driver qemu has an uplink")
         if described.driver == description.QEMU and offline is not None:
             described = replace(described, qemu=replace(described.qemu, is_offline=offline))
-        if described.driver != description.NETNS:
+        if described.driver in (description.QEMU, description.UML):
             if state_file.read(Lab(described.name)) is not None:
                 raise CommandError(f"the lab {described.name!r} has the driver netns; choose another name for this one")
             # Refuses wrong values before machines are made.
@@ -196,6 +205,8 @@ def up(
         numbers = {"--control-planes": described.control_planes, "--nodes": described.nodes}
         words = [f"{flag}={number}" for flag, number in numbers.items() if number is not None]
         words = [f"--name={described.name}", *words, *described.flags]
+        if described.driver == description.SIMULATED:
+            words.append("--simulated")
         if offline is not None:
             words.append("--offline" if offline else "--online")
         cluster.up.main(words, "steer up", standalone_mode=False, obj=ctx.find_root().obj)

@@ -1,7 +1,7 @@
 """The file of a lab whose machines are on this computer.
 
 name: shop
-driver: netns          # or qemu, uml
+driver: netns          # or qemu, uml, simulated
 control-planes: 3      # 1, 3 or 5; default: 1
 nodes: 5               # default: 3
 up: {offline: true}    # flags of steer up; for qemu and uml `init`, flags of steer init
@@ -24,8 +24,9 @@ from lab.qemu.settings import QemuSettings
 from lab.remote.inventory import INIT_FLAGS
 
 NETNS, QEMU, SSH, UML = "netns", "qemu", "ssh", "uml"
-DRIVERS = (NETNS, QEMU, UML, SSH)
-FLAGS = {NETNS: "up", QEMU: "init", UML: "init"}
+SIMULATED = "simulated"
+DRIVERS = (NETNS, QEMU, UML, SSH, SIMULATED)
+FLAGS = {NETNS: "up", SIMULATED: "up", QEMU: "init", UML: "init"}
 
 
 @dataclass(frozen=True)
@@ -71,7 +72,7 @@ def parse(content: Any, path: Path) -> Description:
     given = top.get(flags)
     if not isinstance(given, dict | None):
         raise DocumentError(f"{where}: {flags} must be a mapping of the flags of steer {flags}")
-    if driver != NETNS:
+    if driver in (QEMU, UML):
         mapping(given or {}, INIT_FLAGS, f"{where}: {flags}")
     return Description(
         name,

@@ -26,10 +26,13 @@ class LocalDriver(Driver):
     def _running(self) -> list[str]:
         """Return the names of what runs."""
 
-    def _larger(self, host: str) -> Lab:
-        """Return the lab with a further node."""
+    def _check_no_host(self, host: str) -> None:
         if host:
             raise DriverError(f"leave out {host!r}: the lab makes its machines, and gives them names")
+
+    def _larger(self, host: str) -> Lab:
+        """Return the lab with a further node."""
+        self._check_no_host(host)
         try:
             return replace(self._lab, count=self._lab.count + 1)
         except LayoutError as error:

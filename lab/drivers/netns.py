@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -14,14 +13,13 @@ from typing_extensions import override
 
 from host.machine import Machine
 from host.membership.store_alarms import read_alarms
-from host.plan.cluster_settings import UP, ClusterSettings, flags_of
+from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
-from host.services import supervisor
 from host.subprocesses import CommandFailed
 from lab import network, state_file
 from lab.down import take_down
-from lab.drivers import description
-from lab.drivers.driver import DriverError, Status, check_machine
+from lab.drivers import description, supervised
+from lab.drivers.driver import Status, check_machine
 from lab.drivers.local import LocalDriver, at_once
 from lab.layout import Lab
 from lab.machines import power, process_tree, volumes
@@ -63,32 +61,22 @@ class NetnsDriver(LocalDriver):
     @override
     def describe(self) -> str:
         return description.dump(
-            self.name, description.NETNS, self._lab.control_planes, self._lab.count, _flags(self._settings)
+            self.name, description.NETNS, self._lab.control_planes, self._lab.count, supervised.flags(self._settings)
         )
 
     @override
     def status(self) -> Status:
-        from steer.columns import cells
         from steer.output import printers
 
         rows: list[list[str]] = []
         healthy = True
         has_uplink = not self._settings.offline or self._settings.registry_port or self._settings.listen
         for machine in (*self._lab.machines, *((self._lab.uplink,) if has_uplink else ())):
-            try:
-                states = supervisor.states(machine)
-            except supervisor.SupervisorAway:
-                healthy = False
-                rows.append([machine.name, str(machine.address), "-", "DOWN", "-", str(machine.logs)])
-                continue
-            for state in states:
-                healthy = healthy and state.state == "RUNNING"
-                since = cells.duration(max(0, int(time.time() - state.since))) if state.since else "-"
-                log = str(machine.logs / f"{state.name}.log")
-                rows.append([machine.name, str(machine.address), state.name, state.state, since, log])
-        headings = ["MACHINE", "ADDRESS", "SERVICE", "STATE", "FOR", "LOG"]
+            services, all_run = supervised.service_rows(machine)
+            rows += services
+            healthy = healthy and all_run
         alarms = self._store_alarms()
-        return Status("\n\n".join([printers.format_table(headings, rows), *alarms]), healthy and not alarms)
+        return Status("\n\n".join([printers.format_table(supervised.HEADINGS, rows), *alarms]), healthy and not alarms)
 
     def _store_alarms(self) -> list[str]:
         inside = ("nsenter", f"--net={network.NAMESPACES / self._lab.control.namespace}")
@@ -100,11 +88,7 @@ class NetnsDriver(LocalDriver):
 
     @override
     def log_command(self, machine: str, service: str, *, lines: int, follow: bool) -> list[str]:
-        logs = {path.stem: path for path in sorted(self._machine(machine).logs.glob("*.log"))}
-        if service and service not in logs:
-            raise DriverError(f"{machine} has no service {service!r}; logs: {', '.join(logs)}")
-        chosen = [logs[service]] if service else list(logs.values())
-        return ["tail", f"--lines={lines}", *(["--follow=name"] if follow else []), *map(str, chosen)]
+        return supervised.log_command(self._machine(machine), service, lines=lines, follow=follow)
 
     @override
     def stop(self, machines: Sequence[str]) -> None:
@@ -184,14 +168,3 @@ class NetnsDriver(LocalDriver):
     def down(self) -> None:
         with state_file.locked(self._lab):
             take_down(self._lab, self._config)
-
-
-def _flags(settings: ClusterSettings) -> dict[str, object]:
-    """Return the flags of `steer up` for settings that are not the default. The registry is left out."""
-    flags = {}
-    for name, flag in flags_of(UP).items():
-        value = getattr(settings, name)
-        if value != getattr(ClusterSettings, name) and name not in ("registry_port", "registries"):
-            word = next((word for word, each in flag.choices.items() if each == value), value)
-            flags[flag.name] = ",".join(word) if isinstance(word, tuple) else word
-    return flags

@@ -17,7 +17,7 @@ from typing import NoReturn
 
 from host import requirements
 from host.requirements import RequirementsMissing
-from lab.layout import ROOT_VARIABLE, Lab
+from lab.layout import ROOT_VARIABLE, Lab, base_of_user
 from lab.machines import power
 
 # /run keeps its content as links, since the resolver's configuration may be there. A mount cannot be moved in a user
@@ -36,11 +36,6 @@ echo ready
 exec sleep infinity >/dev/null 2>&1
 """
 _REMEDY = "or run the command with sudo"
-
-
-def base_of_user() -> Path:
-    """Return the directory of the user's own labs."""
-    return Path(os.environ.get(ROOT_VARIABLE) or Path.home() / ".steer" / "lab")
 
 
 def lab_of_user(name: str) -> Lab:

@@ -70,11 +70,16 @@ def restore(ctx: click.Context, file: Path, name: str | None) -> None:
     from lab import backup as backups
     from lab import preflight, state_file
     from lab.layout import Lab
+    from lab.simulated import backup as simulated
     from lab.up import bring_up
 
     with _explained():
         logs.configure("steer", level="error")
         progress = Progress()
+        if simulation := simulated.describe(file, name):
+            simulated.restore(file, simulation, config_path(ctx), progress)
+            click.echo(f"The simulated cluster {simulation.lab.name!r} is up, with the saved objects.", err=True)
+            return
         recorded, settings = backups.describe(file)
         preflight.check(settings)
         new = Lab(name or recorded.name)

@@ -14,7 +14,7 @@ from operations.choice import Effect, Kind
 from operations.commands.options import name_option
 from operations.resolution import resolve
 
-_LABS = (Kind.NAMESPACES, Kind.VIRTUAL, Kind.SSH)
+_LABS = (Kind.NAMESPACES, Kind.VIRTUAL, Kind.SSH, Kind.SIMULATED)
 
 
 @click.group()

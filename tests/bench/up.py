@@ -7,15 +7,20 @@ import os
 import signal
 import statistics
 import subprocess
+import sys
 import time
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 from steersman.client import connect
 
+from host import privileges
 from lab.certificates import admin_context
+from lab.simulated import processes
 from tests.bench.figures import Figure
 from tests.e2e.cluster import EXAMPLE, STEER, World, processes_of_pod, world
+from tests.support.simulated_cluster import simulated_world
 
 STARTS = 5
 KILLS = 20
@@ -23,7 +28,38 @@ CONTROL_PLANE = ("store", "apiserver", "scheduler", "controllers", "controllers.
 
 
 def run() -> list[Figure]:
-    """Measures; needs root, takes about two minutes."""
+    """Measures; takes about three minutes. Without privileges, it measures only the simulated cluster."""
+    if missing := privileges.find_missing():
+        print(f"real nodes are not measured: this machine lacks {missing}", file=sys.stderr)
+        return simulated()
+    return [*_with_containers(), *simulated()]
+
+
+def simulated() -> list[Figure]:
+    """Measure `steer up --simulated`."""
+    starts = []
+    for _ in range(STARTS):
+        with simulated_world() as made:
+            starts.append(_start_simulated(made, 3))
+    with simulated_world() as made:
+        large_s = _start_simulated(made, 200)
+        made.steer("create", "deployment", "many", "--image=any", "--replicas=1000")
+        made.steer("rollout", "status", "deploy/many", "--timeout=10m")
+        memory = _pss_mb(processes.find(made.lab))
+    return [
+        Figure("steer up --simulated, median of 5", statistics.median(starts), "s", "<= 3"),
+        Figure("steer up --simulated --nodes 200", large_s, "s"),
+        Figure("memory of 200 simulated nodes with 1,000 pods (PSS of all processes)", memory, "MB", "<= 500"),
+    ]
+
+
+def _start_simulated(made: World, nodes: int) -> float:
+    began = time.perf_counter()
+    made.up("--simulated", f"--nodes={nodes}")
+    return time.perf_counter() - began
+
+
+def _with_containers() -> list[Figure]:
     starts: list[float] = []
     applied: list[float] = []
     memory: list[float] = []
@@ -68,9 +104,13 @@ def _start(made: World) -> float:
 
 def _memory(made: World) -> float:
     """Return the memory of the control plane's services in MB (PSS)."""
+    return _pss_mb(made.process_of(made.lab.control, service) for service in CONTROL_PLANE)
+
+
+def _pss_mb(pids: Iterable[int]) -> float:
     total = 0
-    for service in CONTROL_PLANE:
-        rollup = Path(f"/proc/{made.process_of(made.lab.control, service)}/smaps_rollup").read_text()
+    for pid in pids:
+        rollup = Path(f"/proc/{pid}/smaps_rollup").read_text()
         total += next(int(line.split()[1]) for line in rollup.splitlines() if line.startswith("Pss:"))
     return total / 1024
 

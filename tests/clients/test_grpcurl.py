@@ -12,9 +12,8 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from tests.support.clients import BUILD, PROTO, Served, declared_services, run
+from tests.support.clients import BUILD, GRPCURL, PROTO, Served, declared_services, run
 
-GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4"
 CACHE = BUILD / GRPCURL.rpartition("/")[2]
 UNAUTHENTICATED, PERMISSION_DENIED = 64 + 16, 64 + 7  # grpcurl's exit code is 64 and the status
 

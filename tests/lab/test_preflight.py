@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,8 @@ import pytest
 from host.plan.cluster_settings import ClusterSettings
 from host.requirements import RequirementsMissing
 from lab import preflight
+from tests.e2e.cluster import STEER
+from tests.support.simulated_cluster import simulated_world
 
 
 def test_without_root_rights_nothing_else_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -57,3 +60,15 @@ def test_a_proxy_mode_without_its_programs_is_refused(monkeypatch: pytest.Monkey
     monkeypatch.setattr(shutil, "which", lambda program: None if program == "ipvsadm" else found(program))
     with pytest.raises(RequirementsMissing, match=r"ipvsadm \(Debian package ipvsadm\)"):
         preflight.check(ClusterSettings(offline=True, proxy_mode="ipvs"))
+
+
+@pytest.mark.root
+def test_in_a_container_up_names_the_capabilities_and_starts_nothing() -> None:
+    container = ["setpriv", "--bounding-set=-sys_admin,-net_admin", "--inh-caps=-all"]
+    with simulated_world() as world:
+        done = subprocess.run(
+            [*container, STEER, "up", "--offline"], env=world.environment, capture_output=True, text=True
+        )
+        assert done.returncode == 1 and not world.lab.home.exists()
+    assert "CAP_NET_ADMIN and CAP_SYS_ADMIN" in done.stderr and "--privileged" in done.stderr
+    assert "kernel" not in done.stderr

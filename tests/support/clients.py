@@ -11,6 +11,7 @@ from steersman.server.pki import key_pem, new_key
 
 from tests.scheduler.control_plane import ControlPlane
 
+GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4"
 BUILD = Path(__file__).parents[2] / "build"
 PROTO = Path(__file__).parents[2] / "proto"
 

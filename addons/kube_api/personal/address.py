@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from steer.errors import CommandError
 from steer.flags.host_port import HostPort
+from steersman import errors
 from steersman.client import Api
 from steersman.config import Context
 from steersman.rules.services import kube_api
@@ -28,7 +29,13 @@ async def find(api: Api, context: Context, authority: bytes, given: str) -> Host
     Raises:
         CommandError: the addon is off or does not answer, or its certificate lacks the address.
     """
-    endpoints = await api.endpointslices.get(kube_api.SERVICE, namespace=kube_api.NAMESPACE)
+    try:
+        endpoints = await api.endpointslices.get(kube_api.SERVICE, namespace=kube_api.NAMESPACE)
+    except errors.NotFound:
+        raise CommandError(
+            "the apiserver advertises no address to other machines, as in a simulated cluster; "
+            "steer kubeconfig without --for serves kubectl on this one"
+        ) from None
     port = next((each.port for each in endpoints.ports if each.name == kube_api.PORT_NAME), 0)
     if not port:
         raise CommandError(f"kubectl on other machines needs the addon kube-api, which is off; run: {kube_api.REMEDY}")

@@ -12,7 +12,6 @@ from steersman.client import Api
 from steersman.clock import Clock, to_timestamp
 from steersman.controller.controller import Controller
 from steersman.controller.informer import Informer, Key, key_of
-from steersman.coordination.v1 import Lease
 from steersman.core.v1 import Node, Pod
 from steersman.quantity import canonical
 from steersman.rules.conditions import FINISHED, set_condition
@@ -20,13 +19,22 @@ from steersman.rules.nodes.heartbeats import INTERVAL_MAX_S
 from steersman.server.tls import TLSFiles
 from steersman.streams.duplex import Duplex
 from steersman.streams.heartbeats import HeartbeatStream
+from steersman.testing import _node_agent
+from steersman.testing._node_agent import (
+    confirm_deletion,
+    keep_lease,
+    open_silent_stream,
+    renew_lease,
+    start_pod,
+)
 from steersman.testing.usage_server import UsageOf, UsageServer
 
-CAPACITY = {"cpu": "4", "memory": "8Gi", "pods": "110", "ephemeral-storage": "100Gi"}
-LEASES = "kube-node-lease"
-LEASE_S = 40
-RENEW_S = 10.0
-POD_CONDITIONS = ("Initialized", "PodReadyToStartContainers", "ContainersReady", "Ready")
+# Releases have published these names here.
+CAPACITY = _node_agent.CAPACITY
+LEASES = _node_agent.LEASES
+LEASE_S = _node_agent.LEASE_S
+RENEW_S = _node_agent.RENEW_S
+POD_CONDITIONS = _node_agent.POD_CONDITIONS
 
 
 class FakeNode:
@@ -134,10 +142,11 @@ class FakeNode:
 
     async def _work(self) -> None:
         self._pods.on_change(lambda old, new: self._controller.enqueue(key_of(new if new is not None else old)))
-        await self._renew()
+        await renew_lease(self._api, self.name, self._clock)
         # Seldom, to save time when hours of virtual time pass.
         heartbeats = HeartbeatStream(self._api, self.name, self._clock, interval_s=INTERVAL_MAX_S)
-        for work in (self._pods.run(), self._controller.run(), self._keep_lease(), heartbeats.run()):
+        lease = keep_lease(self._api, self.name, self._clock)
+        for work in (self._pods.run(), self._controller.run(), lease, heartbeats.run()):
             self._tasks.append(asyncio.create_task(work))
         await self._pods.synced()
 
@@ -149,10 +158,7 @@ class FakeNode:
     async def stop(self) -> None:
         """Stop heartbeats and status updates, as after a power failure. Idempotent."""
         if self._tasks:
-            # The connection of a machine without power stays open, and is silent.
-            self._silent = HeartbeatStream(self._api, self.name, self._clock).open()
-            await self._silent.open()
-            await self._silent.read()
+            self._silent = await open_silent_stream(self._api, self.name, self._clock)
         await self._end()
 
     async def _end(self) -> None:
@@ -185,62 +191,15 @@ class FakeNode:
     def _running_pods(self) -> list[Pod]:
         return [pod for pod in self._pods.list() if pod.status.phase == "Running"]
 
-    async def _renew(self) -> None:
-        """Renew the node's Lease, or create it."""
-        lease = Lease()
-        lease.metadata.name, lease.metadata.namespace = self.name, LEASES
-        lease.spec.holder_identity = self.name
-        lease.spec.lease_duration_seconds = LEASE_S
-        lease.spec.renew_time.CopyFrom(to_timestamp(self._clock.now()))
-        try:
-            await self._api.leases.update(lease)
-        except errors.NotFound:
-            await self._api.leases.create(lease)
-
-    async def _keep_lease(self) -> None:
-        while True:
-            await self._clock.sleep(RENEW_S)
-            # Ignore errors until the next renewal, as the kubelet does.
-            with suppress(errors.ApiError):
-                await self._renew()
-
     async def _reconcile(self, key: Key) -> None:
         """Report a new pod as running, or confirm a deletion."""
         pod = self._pods.get(key)
         if pod is None:
             return
         if pod.metadata.HasField("deletion_timestamp"):
-            if pod.metadata.finalizers and pod.status.phase not in FINISHED:
-                # Others will see how it ended.
-                pod.metadata.resource_version, pod.status.phase = "", "Failed"
-                with suppress(errors.NotFound):
-                    await self._api.pods.update_status(pod)
-            with suppress(errors.NotFound, errors.Conflict):
-                await self._api.pods.delete(key.name, namespace=key.namespace, uid=pod.metadata.uid, grace_period_s=0)
+            await confirm_deletion(self._api, pod)
         elif not pod.status.HasField("start_time") and pod.status.phase not in FINISHED:
+            pod.metadata.resource_version = ""
+            start_pod(pod, next(self._addresses), self._clock.now())
             with suppress(errors.NotFound):
-                await self._api.pods.update_status(self._running(pod))
-
-    def _running(self, pod: Pod) -> Pod:
-        """Return the pod with all containers running and ready."""
-        now = to_timestamp(self._clock.now(), whole_seconds=True)
-        running = Pod()
-        running.CopyFrom(pod)
-        running.metadata.resource_version = ""
-        status = running.status
-        address = next(self._addresses)
-        status.phase, status.pod_ip = "Running", address
-        status.pod_ips.add(ip=address)
-        status.start_time.CopyFrom(now)
-        for type in POD_CONDITIONS:
-            status.conditions.add(type=type, status="True", last_transition_time=now)
-        for container in pod.spec.containers:
-            told = status.container_statuses.add(
-                name=container.name,
-                image=container.image,
-                ready=True,
-                started=True,
-                container_id=f"fake://{pod.metadata.uid}/{container.name}",
-            )
-            told.state.running.started_at.CopyFrom(now)
-        return running
+                await self._api.pods.update_status(pod)
