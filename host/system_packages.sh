@@ -77,6 +77,7 @@ is_provided() {
     uidmap) has_programs newuidmap ;;
     user-mode-linux) has_programs linux.uml ;;
     util-linux) has_programs nsenter setpriv unshare ;;
+    wireguard-go) has_programs wireguard-go || has_programs wireguard ;;
     wireguard-tools) has_programs wg ;;
     xfsprogs) has_programs mkfs.xfs ;;
     *) has_programs "$1" ;;
@@ -130,14 +131,18 @@ apt_install() (
     exit 1
 )
 
+# Prints those of the Debian packages whose programs are missing, each after a space.
+missing_packages() {
+    for package in "$@"; do
+        is_provided "$package" || printf ' %s' "$package"
+    done
+}
+
 # Installs those of the Debian packages whose programs are missing. Exits with their names where it cannot.
 packages() {
     # A run that was killed has left it, and no package of the machine would start its daemon again.
     if [ -w $POLICY ] && grep -qxF "$POLICY_MARK" $POLICY; then rm $POLICY; fi
-    missing=
-    for package in "$@"; do
-        is_provided "$package" || missing="$missing $package"
-    done
+    missing=$(missing_packages "$@")
     [ -n "$missing" ] || return 0
     if ! has_programs apt-get dpkg-query; then
         say "error: this machine lacks the programs of these Debian packages:$missing"

@@ -71,6 +71,10 @@ inside() {
         sh -euc "umount -l /mnt; cd /srv/steersman; $1"
 }
 
+# First, while the machine lacks python3-venv and all other packages.
+say "./dev up and ./dev test without privileges"
+inside 'sh tools/unprivileged_test.sh'
+
 # In one mount namespace, as on a machine: the names of network namespaces are mounts.
 say "./dev up, ./dev down"
 inside './dev up --offline

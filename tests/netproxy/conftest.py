@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from steersman.testing import ControlPlane
 from tests.netproxy import namespaces as worlds
 from tests.netproxy.namespaces import World
 from tests.support.netproxy.proxier import IPTABLES, IPVS, NFTABLES, Mode
+from tests.support.prerequisites import need
 
 
 @pytest.fixture
@@ -38,6 +38,5 @@ if Path("/proc/net/ip_vs").exists() or os.environ.get("STEER_TEST_IPVS"):
 @pytest.fixture(params=_PARAMETERS, ids=lambda mode: mode.program)
 def mode(request: pytest.FixtureRequest) -> Mode:
     found: Mode = request.param
-    if shutil.which(found.program) is None:
-        pytest.skip(f"{found.program} is not installed")
+    need("iptables", "nftables")
     return found

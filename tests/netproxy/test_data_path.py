@@ -19,6 +19,7 @@ from tests.netproxy.namespaces import Host, World
 from tests.netproxy.objects import node, service, slice_of
 from tests.support.eventually import eventually
 from tests.support.netproxy.proxier import IPTABLES, IPVS, NFTABLES, Mode, RunningProxier
+from tests.support.prerequisites import need
 
 pytestmark = pytest.mark.root
 
@@ -214,10 +215,9 @@ async def test_auto_uses_iptables_where_nftables_does_not_work(
 ) -> None:
     programs = tmp_path / "programs"
     programs.mkdir()
+    need("util-linux", "iproute2", "conntrack", "iptables", "nftables")
     for name in ("nsenter", "ip", "conntrack", "iptables", "iptables-save", "iptables-restore", "nft"):
         found = shutil.which(name)
-        if found is None:
-            pytest.skip(f"{name} is not installed")
         if name != "nft" or has_nft:
             (programs / name).symlink_to(found)
     running = RunningProxier(cluster.node, plane, tmp_path, Mode("auto", ""))

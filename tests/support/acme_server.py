@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import shutil
 import ssl
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
@@ -13,11 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import pytest
-
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
 from tests.support.identity import create_identity
+from tests.support.prerequisites import need
 
 
 @dataclass(frozen=True)
@@ -36,8 +34,7 @@ class AcmeServer:
 @asynccontextmanager
 async def acme_server(folder: Path, http_port: int, *, validity_s: int = 86400) -> AsyncIterator[AcmeServer]:
     """Run a server that validates hosts at a port of the loopback; skip the test if it is not installed."""
-    if shutil.which("pebble") is None:
-        pytest.skip("pebble is not installed: apt install pebble")
+    need("pebble")
     api, dns = free_port(), free_port()
     identity = create_identity(folder, "localhost")
     settings = {

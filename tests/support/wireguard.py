@@ -5,8 +5,9 @@ from __future__ import annotations
 import base64
 import shutil
 
-import pytest
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
+
+from tests.support.prerequisites import need
 
 
 def address(number: int) -> str:
@@ -17,8 +18,7 @@ def address(number: int) -> str:
 def script(own: int, peer: int, endpoint: str, *, is_mesh: bool) -> str:
     """Return shell commands that create wg0, on a machine with its own /run. A mesh is laid out as Tailscale's."""
     program = shutil.which("wireguard-go") or shutil.which("wireguard")
-    if program is None or shutil.which("wg") is None:
-        pytest.skip("WireGuard is not installed: apt install wireguard-go wireguard-tools")
+    need("wireguard-go", "wireguard-tools")
     private = base64.b64encode(bytes([own]) * 32).decode()
     public = base64.b64encode(X25519PrivateKey.from_private_bytes(bytes([peer]) * 32).public_key().public_bytes_raw())
     lines = [
