@@ -12,6 +12,7 @@ from host.runtime import containerd
 from host.services.program import Program
 from host.services.systemd import TARGET, quote, unit
 from host.settings import MachineSettings
+from tests.support.prerequisites import need
 
 
 def test_a_unit_has_the_command_line_word_by_word() -> None:
@@ -26,6 +27,7 @@ def test_a_line_break_cannot_begin_another_setting() -> None:
 
 
 def test_systemd_accepts_the_units(tmp_path: Path) -> None:
+    need("systemd")
     (tmp_path / TARGET).write_text("[Unit]\nDescription=test\n")
     paths = []
     for name in ("store", "containerd"):

@@ -15,6 +15,7 @@ from tests.store.client import Client, Refused
 from tests.store.pki import Authority
 from tests.store.process import StoreProcess, free_port
 from tests.support.eventually import eventually
+from tests.support.prerequisites import need
 
 
 @dataclass(frozen=True)
@@ -148,6 +149,7 @@ class TestCluster:
         return result.stdout + result.stderr
 
     def etcdctl_command(self, *arguments: str, endpoints: str | None = None) -> list[str]:
+        need("etcd-client")
         certificate, key = self.client_files
         return [
             "etcdctl",

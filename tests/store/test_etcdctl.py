@@ -13,6 +13,8 @@ from tests.store.cluster import TestCluster
 from tests.store.process import free_port
 from tests.support.eventually import eventually_sync
 
+pytestmark = pytest.mark.needs("etcd-client")
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TestCluster]:

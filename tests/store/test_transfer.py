@@ -13,6 +13,7 @@ from operations.commands.store import store as commands
 from tests.store.client import Client, Refused
 from tests.store.process import StoreProcess, free_port
 from tests.support.eventually import eventually
+from tests.support.prerequisites import need
 
 
 def steer_store(target: str, *arguments: str) -> str:
@@ -23,6 +24,7 @@ def steer_store(target: str, *arguments: str) -> str:
 @pytest.fixture
 def etcd(tmp_path: Path) -> Iterator[str]:
     """The address of an etcd."""
+    need("etcd-server")
     client, peer = f"127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
     command = ["etcd", "--log-level=error", f"--data-dir={tmp_path / 'etcd'}", f"--listen-client-urls=http://{client}"]
     command += [f"--advertise-client-urls=http://{client}", f"--listen-peer-urls={peer}"]

@@ -21,6 +21,7 @@ from tests.support.free_port import free_port
 from tests.support.ingress.objects import ingress
 from tests.support.ingress.proxy import Proxy, exchange, pod
 from tests.support.ingress.proxy import proxy as proxy
+from tests.support.prerequisites import need
 
 # For each host the paths with their rewrite-target, and requests.
 REWRITES = [
@@ -63,6 +64,7 @@ async def _reference(folder: Path, port: int, servers: list[str]) -> AsyncIterat
         f"daemon off; master_process off; pid {folder}/reference.pid; error_log stderr; events {{}}"
         f" http {{ access_log off; {temporary} {' '.join(servers)} }}"
     )
+    need("nginx-light")
     program = shutil.which("nginx") or "/usr/sbin/nginx"
     process = await asyncio.create_subprocess_exec(program, "-c", str(folder / "reference.conf"))
     try:

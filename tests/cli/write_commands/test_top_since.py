@@ -33,6 +33,7 @@ from tests.store.process import free_port
 from tests.support.apiserver.server import Served
 from tests.support.cli.write_commands import Steer
 from tests.support.eventually import eventually
+from tests.support.prerequisites import need
 
 MIB = 1024 * 1024
 
@@ -41,6 +42,7 @@ class Database:
     """A VictoriaMetrics with the usage of some pods in the last hour."""
 
     def __init__(self, folder: Path) -> None:
+        need("victoria-metrics")
         self.url = f"http://127.0.0.1:{free_port()}"
         address = self.url.removeprefix("http://")
         command = ["victoria-metrics", f"-httpListenAddr={address}", f"-storageDataPath={folder}", "-loggerLevel=ERROR"]

@@ -18,6 +18,7 @@ from addons.ingress.nginx_config import EngineSettings
 from addons.ingress.routing.routes import HostRoutes
 from addons.ingress.routing.routing_table import compile_table
 from tests.support.free_port import free_port
+from tests.support.prerequisites import need
 
 
 @dataclass
@@ -69,6 +70,7 @@ async def exchange(
 @pytest.fixture
 async def proxy(tmp_path: Path) -> AsyncIterator[Proxy]:
     settings = EngineSettings(tmp_path / "nginx", free_port(), free_port(), workers=2)
+    need("nginx-light", "libnginx-mod-http-lua", "lua-cjson")
     engine = Engine(settings, RealClock())
     running = asyncio.create_task(engine.run())
     try:
