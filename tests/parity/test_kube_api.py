@@ -1,6 +1,6 @@
 """The addon kube-api answers requests and kubectl as kube-apiserver does.
 
-CI plays the requests and a part of the scenarios; PARITY_KUBECTL=all plays all scenarios.
+By default it plays the requests and a part of the scenarios; PARITY_KUBECTL=all plays all scenarios.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from tests.parity.masks import Masks
 from tests.parity.player import playing
 from tests.support.eventually import eventually_sync
 
-IN_CI = (
+USUAL = (
     "apply: a strategic patch orders, replaces and deletes",
     "apply: appliers conflict",
     "apply: status is applied and patched",
@@ -30,7 +30,7 @@ IN_CI = (
     "objects: nodes are cordoned, tainted and drained",
 )
 WRITTEN = {each.name: each for each in scenario.written()}
-SCENARIOS = [WRITTEN[name] for name in (WRITTEN if os.environ.get("PARITY_KUBECTL") == "all" else IN_CI)]
+SCENARIOS = [WRITTEN[name] for name in (WRITTEN if os.environ.get("PARITY_KUBECTL") == "all" else USUAL)]
 SEQUENCES = yaml.safe_load((scenario.HERE / "requests.yaml").read_text())
 pytestmark = pytest.mark.timeout(1800)
 

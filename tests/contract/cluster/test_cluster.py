@@ -111,7 +111,7 @@ COMMANDS = {
 }
 
 
-# Without a name, CI runs one command that reads and one that destroys.
+# Without a name, the short variant runs one command that reads and one that destroys.
 TABLE = [
     pytest.param(command, naming, marks=[pytest.mark.long] * (naming == "absent" and "addons" not in command))
     for command in COMMANDS
