@@ -4,12 +4,17 @@ import re
 import subprocess
 import sys
 from collections import Counter
+from functools import partial
 from html import unescape
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from threading import Thread
 
 import pytest
 from markdown_it import MarkdownIt
+from playwright.async_api import expect
 
 from tests.docs.programs import REPOSITORY
+from tests.support.dashboard.browser import empty_page  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -69,3 +74,23 @@ def test_broken_links_and_unlisted_pages_fail_the_build(tmp_path):
     done = build(tmp_path / "mkdocs.yml", tmp_path / "site")
     assert done.returncode != 0
     assert "Aborted with 4 warnings" in done.stdout + done.stderr
+
+
+@pytest.fixture
+def address(site):
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=site)) as server:
+        Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.mark.long
+@pytest.mark.browser
+async def test_the_search_finds_flags_identifiers_and_error_messages(address, empty_page):  # noqa: F811
+    for query, section in {
+        "--patient": "install.html#slow-machines",
+        "wait_for_server": "sdk/connecting.html#while-the-apiserver-is-unavailable",
+        "error: the store has no quorum": "recovery.html#the-majority-is-lost",
+    }.items():
+        await empty_page.goto(f"{address}/search.html?q={query}")
+        await expect(empty_page.locator(f'article a[href="./{section}"]')).to_be_visible(timeout=60_000)
