@@ -45,7 +45,7 @@ JOBS = (
         without="long",
         is_in_ci=True,
     ),
-    Job("dashboard", "the pages in Chromium", "dashboard", is_in_ci=True),
+    Job("dashboard", "the pages and the manual in Chromium", "dashboard docs/test_site.py", is_in_ci=True),
     Job("parity", "the same scenarios on real Kubernetes", "parity"),
     Job("conformance", "our own tests of Kubernetes' conformance behaviours", "conformance"),
     Job("machines", "stock Debian machines in QEMU; hours without KVM", "machines contract/cluster", "machines"),
