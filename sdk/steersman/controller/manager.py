@@ -18,6 +18,7 @@ import asyncio
 import socket
 import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Self, TypeVar, overload
 
 from google.protobuf.message import Message
@@ -33,6 +34,7 @@ from steersman.controller.event_recorder import EventRecorder
 from steersman.controller.informer import Informer, Key, key_of, without_managed_fields
 from steersman.controller.leader_election import LeaderElection, LeaderElector
 from steersman.controller.owners import owned, owner_of
+from steersman.controller.permissions import CHANGE, READ, Permission
 from steersman.controller.reconciler import Decorator, of_key
 from steersman.controller.workqueue import WorkQueue
 from steersman.resource import ResourceClient
@@ -54,6 +56,7 @@ class Manager:
         clock: the clock.
         recorder: records events.
         metrics: counts and durations of reconciles.
+        permissions: the permissions that its parts need, from which `steer operator deploy` makes RBAC rules.
     """
 
     def __init__(
@@ -82,6 +85,7 @@ class Manager:
         self.clock = clock or current_clock()
         self.recorder = EventRecorder(api, name, clock=self.clock)
         self.metrics = ReconcileMetrics(registry or CollectorRegistry())
+        self.permissions: set[Permission] = set()
         self._informers: dict[tuple[str, str, str, str], Informer[Any]] = {}
         self._controllers: list[Controller[Any]] = []
         self._background: list[Callable[[], Awaitable[None]]] = []
@@ -92,6 +96,10 @@ class Manager:
             if not isinstance(leader_election, LeaderElection):
                 raise TypeError("expected LeaderElection(NAMESPACE), since all replicas have to share one namespace")
             self._terms = leader_election
+            self.allow("leases.coordination.k8s.io", "create", namespace=leader_election.lease_namespace)
+            self.allow(
+                "leases.coordination.k8s.io", *READ, "update", namespace=leader_election.lease_namespace, name=name
+            )
             self._election = LeaderElector(
                 api.leases,
                 self.clock,
@@ -100,6 +108,42 @@ class Manager:
                 election=leader_election,
                 on_change=lambda: None,
             )
+
+    async def kind(self, name: str) -> type[Any]:
+        """Return the message class of a custom kind, such as "greetings.example.com", as the cluster defines it.
+
+        Raises:
+            UnknownKindError: its definition has not been applied.
+        """
+        from steersman.custom_resources import discovery
+
+        await discovery.load(self.api)
+        return kinds.by_name(name).message
+
+    def allow(self, kind: type[Message] | str, *verbs: str, namespace: str = "", name: str = "") -> None:
+        """Declare a permission for calls of `api`. Reconcilers and informers declare their own.
+
+        Args:
+            kind: a message class, or a resource such as "secrets" or "deployments.apps/scale".
+            verbs: RBAC verbs.
+            namespace: only in this namespace; empty: in all.
+            name: only for the object of this name; empty: for all.
+
+        Raises:
+            ValueError: no verb is given.
+        """
+        if not verbs:
+            raise ValueError('allow() needs verbs, as in manager.allow("secrets", "get")')
+        qualified, slash, subresource = (kind if isinstance(kind, str) else kinds.of(kind).qualified_plural).partition(
+            "/"
+        )
+        # RBAC also knows resources that are not kinds.
+        with suppress(kinds.UnknownKindError):
+            known = kinds.by_name(qualified)
+            qualified = known.qualified_plural
+            namespace = namespace if known.namespaced else ""
+        plural, _, group = qualified.partition(".")
+        self.permissions |= {Permission(namespace, group, plural + slash + subresource, verb, name) for verb in verbs}
 
     @overload
     def informer(
@@ -129,6 +173,7 @@ class Manager:
         found = self._informers.get(which)
         if found is None:
             self._check_not_started(f"an informer of {client.kind.plural}")
+            self.allow(client.kind.qualified_plural, *READ, namespace=namespace)
             found = self._informers[which] = Informer(
                 client,
                 namespace=namespace,
@@ -192,6 +237,10 @@ class Manager:
                 metrics=self.metrics,
             )
             self.add(controller)
+            self.allow(kind, *CHANGE, namespace=namespace)
+            if of.has_status:
+                self.allow(f"{of.qualified_plural}/status", *CHANGE, namespace=namespace)
+            self.allow("events", "create", "patch", namespace=namespace if of.namespaced else "")
 
             def follow(source: Informer[Any], concerned: Concerned) -> None:
                 def changed(old: Message | None, new: Message | None) -> None:
@@ -208,6 +257,7 @@ class Manager:
 
             follow(own, itself)
             for child in owns:
+                self.allow(child, "create", *CHANGE, "delete", namespace=namespace)
                 follow(self.informer(child, namespace=namespace), owners)
             for watched, concerned in (watches or {}).items():
                 follow(self.informer(watched), concerned)
@@ -273,6 +323,8 @@ class Manager:
         else:
             self._run(self._election.run(), "election")
             self._run(self._work_while_leading(), "leader")
+        if not (self._works() or self._always or self._informers):
+            log.warning("nothing to run: add a reconciler with @manager.reconciler(KIND)", manager=self.name)
         log.info("controllers started", manager=self.name, loops=[controller.name for controller in self._controllers])
 
     def _run(self, work: Coroutine[Any, Any, None], name: str) -> None:

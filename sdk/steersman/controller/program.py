@@ -4,13 +4,19 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import AsyncExitStack
+from pathlib import Path
 from typing import TypeVar
 
 from steersman.client import Api, connect
 from steersman.config import ConfigError
 from steersman.controller.leader_election import LeaderElection
 from steersman.controller.manager import Manager
+from steersman.controller.setups import Setup, add_flags, run_setups
+from steersman.errors import ApiError
+from steersman.kinds import UnknownKindError
 
 M = TypeVar("M", bound=Manager)
 
@@ -33,7 +39,16 @@ async def run_until(manager: Manager, stop: asyncio.Event, ready: Callable[[], A
             await ready()
         await manager.ended()
 
-    working, stopping = asyncio.create_task(work()), asyncio.create_task(stop.wait())
+    try:
+        await _unless_stopped(work(), stop)
+    finally:
+        await manager.stop()
+
+
+async def _unless_stopped(work: Awaitable[None], stop: asyncio.Event) -> None:
+    """Await some work, and cancel it when `stop` is set."""
+    working = asyncio.ensure_future(work)
+    stopping = asyncio.create_task(stop.wait())
     try:
         await asyncio.wait({working, stopping}, return_when=asyncio.FIRST_COMPLETED)
         if not stop.is_set():
@@ -42,18 +57,19 @@ async def run_until(manager: Manager, stop: asyncio.Event, ready: Callable[[], A
         for task in (working, stopping):
             task.cancel()
         await asyncio.gather(working, stopping, return_exceptions=True)
-        await manager.stop()
 
 
-def run_controller(name: str, *setups: Callable[[Manager], None], description: str = "") -> None:
+def run_controller(name: str, *setups: Setup[Manager], description: str = "") -> None:
     """Run controllers as a program: flags, connection, logging, leader election and graceful shutdown.
 
     Args:
         name: the component.
-        setups: functions that add reconcilers to the manager.
+        setups: functions or coroutine functions that add reconcilers to the manager. A keyword-only parameter with a
+            string, number or boolean as its default becomes a flag.
         description: description for `--help`.
     """
     parser = _parser(name, description)
+    add_flags(parser, setups)
     arguments = parser.parse_args()
     if arguments.leader_elect and not arguments.leader_elect_namespace:
         # Without it, a replica in a pod and one outside the cluster use Leases in different namespaces, and both lead.
@@ -82,12 +98,22 @@ def _parser(name: str, description: str) -> argparse.ArgumentParser:
         metavar="NAMESPACE",
         help="where the Lease of --leader-elect is; every replica must name the same",
     )
+    parser.add_argument(
+        "--ready-address",
+        type=flags.split_host_port,
+        metavar="HOST:PORT",
+        help="accept TCP connections here once the informers have synced, for a readiness probe",
+    )
+    parser.add_argument(
+        "--write-permissions",
+        type=Path,
+        metavar="FILE",
+        help="run the set-up, write the name and the permissions of this program as JSON, and exit",
+    )
     return parser
 
 
-def _run(
-    name: str, arguments: argparse.Namespace, create: Callable[[Api], M], setups: Iterable[Callable[[M], None]]
-) -> None:
+def _run(name: str, arguments: argparse.Namespace, create: Callable[[Api], M], setups: Iterable[Setup[M]]) -> None:
     from steersman.server import logs
     from steersman.server.run import StartError, run
 
@@ -98,10 +124,34 @@ def _run(
             api = connect(arguments.config, context=arguments.context)
         except ConfigError as error:
             raise StartError(str(error)) from error
-        async with api:
+        async with api, AsyncExitStack() as stack:
+
+            async def report_ready() -> None:
+                if arguments.ready_address:
+                    host, port = arguments.ready_address
+                    try:
+                        # None is all addresses of both IP families.
+                        server = await asyncio.start_server(
+                            lambda _reader, writer: writer.close(), None if host == "0.0.0.0" else host, port
+                        )
+                    except OSError as error:
+                        raise StartError(f"--ready-address: {error.strerror}") from error
+                    stack.callback(server.close)
+
             manager = create(api)
-            for setup in setups:
-                setup(manager)
-            await run_until(manager, stop)
+            try:
+                await _unless_stopped(run_setups(manager, setups, arguments), stop)
+            except UnknownKindError as error:
+                remedy = "apply its CustomResourceDefinition, and get it with await manager.kind(NAME)"
+                raise StartError(f"the set-up of {name} needs the unknown kind {error.name!r}; {remedy}") from error
+            except ApiError as error:
+                raise StartError(f"the set-up of {name} failed: {error.message}") from error
+            if stop.is_set():
+                return
+            if arguments.write_permissions:
+                permissions = [each._asdict() for each in sorted(manager.permissions)]
+                arguments.write_permissions.write_text(json.dumps({"name": name, "permissions": permissions}))
+                return
+            await run_until(manager, stop, report_ready)
 
     run(start)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 import sys
 from collections.abc import MutableMapping
 from contextlib import suppress
@@ -46,6 +47,12 @@ def default() -> None:
         )
 
 
+def _console_renderer() -> structlog.typing.Processor:
+    if os.environ.get("NO_COLOR"):
+        return structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
+    return structlog.dev.ConsoleRenderer()
+
+
 def configure(service: str, *, level: str = "info", fmt: str = "auto") -> None:
     """Configure logging for the process. Every line has the field `service`.
 
@@ -60,9 +67,7 @@ def configure(service: str, *, level: str = "info", fmt: str = "auto") -> None:
         return event
 
     as_console = fmt == "console" or (fmt == "auto" and sys.stderr.isatty())
-    renderer: structlog.typing.Processor = (
-        structlog.dev.ConsoleRenderer() if as_console else structlog.processors.JSONRenderer()
-    )
+    renderer: structlog.typing.Processor = _console_renderer() if as_console else structlog.processors.JSONRenderer()
     shared: list[structlog.typing.Processor] = [
         structlog.contextvars.merge_contextvars,
         structlog.processors.add_log_level,

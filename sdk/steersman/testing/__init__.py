@@ -21,6 +21,7 @@ except ModuleNotFoundError as error:
     ) from None
 from steersman.testing.environment import Environment, MissingServiceError
 from steersman.testing.fake_node import FakeNode
+from steersman.testing.operators import operator
 from steersman.testing.virtual_time import VirtualClock, VirtualLoop, run_virtual
 
 __all__ = [
@@ -31,6 +32,7 @@ __all__ = [
     "VirtualClock",
     "VirtualLoop",
     "control_plane",
+    "operator",
     "run_virtual",
 ]
 
