@@ -32,6 +32,7 @@ from apiserver.authn.service_account_tokens import ACCOUNTS, ServiceAccountToken
 from apiserver.authn.token_authenticator import TokenAuthenticator
 from apiserver.authz.tenants import TenantRevisions
 from apiserver.config import ApiserverSettings, AuditSettings, TokenSettings
+from apiserver.denial_events import DenialEvents
 from apiserver.flowcontrol import FlowController
 from apiserver.history import recorder
 from apiserver.history.cache_purger import CachePurger
@@ -42,7 +43,7 @@ from apiserver.registry import autoscalers
 from apiserver.registry.allocation import Allocator
 from apiserver.registry.registry import Registry
 from apiserver.registry.write_steps import RegistryDeps
-from apiserver.rpc import history, metrics_history, proxies, resources, token_issuer, version
+from apiserver.rpc import history, metrics_history, node_images, proxies, resources, token_issuer, version
 from apiserver.rpc import metrics as metrics_rpc
 from apiserver.rpc.certificates import CertificateHandlers
 from apiserver.rpc.heartbeats import HeartbeatHandlers
@@ -168,6 +169,7 @@ class Apiserver:
                     self._history, self._purger, pipeline, clock.sleep, self._custom.migrated
                 ).handler(),
                 proxies.handler(pipeline, forwarder, Discovery(self.registries[API_SERVICES], forwarder, clock)),
+                node_images.handler(pipeline, self.registries[NODES], node_channel),
                 token_issuer.handler(settings.tokens.issuer, accounts.key_set()),
                 self._custom.services,
             ],
@@ -180,6 +182,7 @@ class Apiserver:
                 metrics_history.SERVICE,
                 history.SERVICE,
                 proxies.SERVICE,
+                node_images.SERVICE,
                 token_issuer.SERVICE,
                 version.SERVICE,
             ],
@@ -202,6 +205,7 @@ class Apiserver:
             audit=self._audit(self._settings.audit, deps.new_uid, clock, metrics),
             now=clock.now,
             size=self._size_of,
+            on_denial=DenialEvents(deps.deletions.queue, clock).record,
             sleep=clock.sleep,
         )
         return RequestPipeline(metrics, config)

@@ -34,7 +34,11 @@ class DeletionEvents:
 
     def record(self, user: User, pod: Pod, now: Timestamp) -> None:
         """Queue the event about the first request to delete a pod."""
-        self._pending.append(event_of(user.name, pod, now))
+        self.queue(event_of(user.name, pod, now))
+
+    def queue(self, event: Event) -> None:
+        """Queue any event of the apiserver."""
+        self._pending.append(event)
         self._wake.set()
 
     async def run(self, create: Callable[[User, Event, WriteOptions], Awaitable[object]]) -> None:
@@ -46,7 +50,7 @@ class DeletionEvents:
                 try:
                     await create(_USER, self._pending.popleft(), WriteOptions())
                 except errors.ApiserverError as error:
-                    log.debug("deletion event not stored", error=str(error))
+                    log.debug("event not stored", error=str(error))
 
 
 def event_of(user: str, pod: Pod, now: Timestamp) -> Event:

@@ -45,6 +45,7 @@ from component_base.watch_relay.server import WatchRelay
 from nodeagent.config import AgentConfig
 from nodeagent.container_files import ContainerFileThreads
 from nodeagent.cri.channel import RuntimeChannel
+from nodeagent.cri.image_store import ImageStore
 from nodeagent.cri.images import ImageService
 from nodeagent.cri.log_rotation import LogRotation
 from nodeagent.cri.runtime import RuntimeService
@@ -77,7 +78,7 @@ from nodeagent.plugins.csi_node import CSINodePublisher
 from nodeagent.plugins.registration import PluginWatcher
 from nodeagent.pod.resources import qos_class
 from nodeagent.pod.status import Rejection
-from nodeagent.rpc import csi, log_search, usage
+from nodeagent.rpc import csi, log_search, node_images, usage
 from nodeagent.rpc.log_search import LogSearch
 from nodeagent.rpc.streams import SERVICE, Streams
 from nodeagent.rpc.usage import Usages
@@ -155,6 +156,7 @@ class Agent:
         pods: the workers.
         metrics: the metrics.
         runtime: the container runtime.
+        images: the content of its images.
         meter: measures the usage of the node and its containers.
         files: threads for reading container files.
         drivers: the storage drivers on this node.
@@ -182,6 +184,7 @@ class Agent:
         self.runtime = RuntimeService(self._channel, TerminationMessages(self.files))
         self.meter = UsageMeter(self.runtime, NodeStats(node_cgroup(config.cgroup_root, MOUNT), MOUNT), clock)
         images = ImageService(self._channel)
+        self.images = ImageStore(config.runtime_endpoint, self._channel, images)
         recorder = EventLog if config.standalone else EventRecorder
         self._recorder = recorder(api, COMPONENT, host=config.node_name, clock=clock)
         node_informer = Informer(api.nodes, field_selector=f"metadata.name={config.node_name}", clock=clock)
@@ -505,12 +508,13 @@ async def run_agent(config: AgentConfig, client_config: Path | None, serving: Se
         streams = Streams(agent.pods, agent.runtime, agent.folders, agent.files, clock)
         usages = Usages(agent.meter, agent.pod_usages)
         search = LogSearch(agent.folders)
-        handlers = [(each.handler(), CALLERS) for each in (streams, usages, search, agent.pages)]
+        images = node_images.NodeImages(agent.images)
+        handlers = [(each.handler(), CALLERS) for each in (streams, usages, search, images, agent.pages)]
         handlers += [(handler, CSI_CALLERS) for handler in csi.handlers(agent.drivers)]
         authorizer = PageAuthorizer(api, config.node_name, clock)
         server = GrpcServer(
             [RestrictedHandler(handler, callers) if serving.tls else handler for handler, callers in handlers],
-            services=[SERVICE, usage.SERVICE, log_search.SERVICE, PAGES, *csi.SERVICES],
+            services=[SERVICE, usage.SERVICE, log_search.SERVICE, node_images.SERVICE, PAGES, *csi.SERVICES],
             other_protocol=PageServer(agent.pages, authorizer, serving.tls).serve if serving.tls else None,
         )
         server.listen(f"[{host}]:{port}" if ":" in host else f"{host}:{port}", serving.tls)

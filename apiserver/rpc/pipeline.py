@@ -60,6 +60,7 @@ class PipelineConfig:
         now: returns the current time.
         size: returns number and bytes of the objects of a kind, by its qualified plural.
         sleep: sleeps for a number of seconds.
+        on_denial: called for a request that no rule allows.
     """
 
     authenticator: Authenticator
@@ -70,6 +71,7 @@ class PipelineConfig:
     now: Callable[[], datetime] = datetime.now
     size: Callable[[str], tuple[int, int]] = lambda _: (0, 0)
     sleep: Callable[[float], Awaitable[object]] = asyncio.sleep
+    on_denial: Callable[[User, errors.NoPermission], None] = lambda _user, _error: None
 
 
 class _RequestScope:
@@ -111,6 +113,12 @@ class _RequestScope:
         """Return whether this is a heartbeat or is about a lease, with a certificate. A token may depend on a pod."""
         is_about_liveness = self._method.verb == "heartbeat" or self._method.resource == LEASES
         return is_about_liveness and "x509_pem_cert" in self._context.auth_context()
+
+    def report_denial(self, error: Exception) -> None:
+        """Report the error of the request if it is a missing permission."""
+        user = self._effective_user or self._caller
+        if user is not None and isinstance(error, errors.NoPermission):
+            self._config.on_denial(user, error)
 
     def release_seat(self, _context: object = None) -> None:
         """Release the seat, if the request still has one."""
@@ -209,6 +217,7 @@ class RequestPipeline:
                 code = "OK"
                 return response
             except Exception as error:
+                scope.report_denial(error)
                 code, message = _code_of(error), str(error)
                 await _abort(error, method, context)
             finally:
@@ -263,6 +272,7 @@ class RequestPipeline:
                             yield response
                 code = "OK"
             except Exception as error:
+                scope.report_denial(error)
                 code, message = _code_of(error), str(error)
                 await _abort(error, method, context)
             finally:

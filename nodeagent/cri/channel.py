@@ -85,7 +85,7 @@ class RuntimeChannel:
             request_serializer=type(request).SerializeToString,
             response_deserializer=response.FromString,
         )
-        call = stub(request)
+        call = stub(request, metadata=_METADATA)
         try:
             async for message in call:
                 yield message

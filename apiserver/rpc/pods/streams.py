@@ -54,7 +54,7 @@ class StreamHandlers:
         node, uid, channel = await self._node_of(decoded.namespace, decoded.name)
         method: Any = channel.unary_stream(f"{_STREAMS}Logs")
         call = method(request, metadata=((POD_UID_KEY, uid),))
-        async for response in self._relay(node, call):
+        async for response in relay(node, call):
             yield response
 
     async def exec(self, user: User, requests: AsyncIterator[bytes], context: HandlerContext) -> AsyncIterator[bytes]:
@@ -105,20 +105,8 @@ class StreamHandlers:
 
         method: Any = channel.stream_stream(f"{_STREAMS}{verb}")
         call = method(joined(), metadata=((POD_UID_KEY, uid),))
-        async for response in self._relay(node, call):
+        async for response in relay(node, call):
             yield response
-
-    async def _relay(self, node: str, call: Any) -> AsyncIterator[bytes]:
-        """Yield the node's responses; pass its errors on unchanged."""
-        try:
-            async for response in call:
-                yield response
-        except grpc.aio.AioRpcError as error:
-            if error.code() is grpc.StatusCode.UNAVAILABLE:
-                raise errors.NodeUnreachable(node, error.details() or "no response") from error
-            raise errors.UpstreamError(error.code().value[0], error.details() or error.code().name) from error
-        finally:
-            call.cancel()
 
     async def _node_of(self, namespace: str, name: str) -> tuple[str, str, Any]:
         """Return the node of a pod, the UID that the pod has there, and the channel to its agent."""
@@ -133,6 +121,19 @@ class StreamHandlers:
         if not address:
             raise errors.NodeUnreachable(pod.spec.node_name, "it has not reported the address of its agent")
         return pod.spec.node_name, uid_on_node(pod), self._node_channel(pod.spec.node_name, address)
+
+
+async def relay(node: str, call: Any) -> AsyncIterator[bytes]:
+    """Yield the node's responses; pass its errors on unchanged."""
+    try:
+        async for response in call:
+            yield response
+    except grpc.aio.AioRpcError as error:
+        if error.code() is grpc.StatusCode.UNAVAILABLE:
+            raise errors.NodeUnreachable(node, error.details() or "no response") from error
+        raise errors.UpstreamError(error.code().value[0], error.details() or error.code().name) from error
+    finally:
+        call.cancel()
 
 
 async def _first(requests: AsyncIterator[bytes]) -> bytes:

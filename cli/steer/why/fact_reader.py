@@ -14,6 +14,7 @@ from steersman.core.v1 import Event, PersistentVolume
 from steersman.messages import codec
 from steersman.rules import selectors
 from steersman.rules.conditions import is_ready, is_terminating
+from steersman.rules.pods import denials
 from steersman.rules.services.endpoints import takes_requests
 from steersman.rules.volumes.persistent_volumes import claims_in
 
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
 EXPLAIN = "/steersman.scheduler.v1.Scheduler/Explain"
 # The scheduler's verdict is optional, so do not wait long for it.
 SCHEDULER_S = 3.0
+REVIEWS_MAX = 50
 SERVICE_LABEL = "kubernetes.io/service-name"
 _MISSING = "does not exist"
 
@@ -199,11 +201,12 @@ async def _of_workload(reader: _Reader, facts: Facts[Any], kind: kinds.Kind, nam
     for each in owned:
         events += await reader.events("ReplicaSet", each)
     of_pods: dict[str, list[Event]] = {}
-    if any(not is_ready(pod) for pod in pods):
-        for event in await reader.try_list(
-            "events", api.events.list(namespace=namespace, field_selector="involvedObject.kind=Pod")
-        ):
-            of_pods.setdefault(event.involved_object.name, []).append(event)
+    # A pod that lacks a permission is often ready.
+    selector = "involvedObject.kind=Pod" + (f",reason={denials.REASON}" if all(map(is_ready, pods)) else "")
+    names = {pod.metadata.name for pod in pods}
+    listed = await _or_nothing(api.events.list(namespace=namespace, field_selector=selector))
+    for event in await reader.drop_granted([each for each in listed if each.involved_object.name in names]):
+        of_pods.setdefault(event.involved_object.name, []).append(event)
     nodes = await reader.try_list("nodes", api.nodes.list())
     is_waiting = any(not pod.spec.node_name and pod.status.phase == "Pending" for pod in pods)
     every = await reader.try_list("pods of other namespaces", api.pods.list()) if is_waiting else []
@@ -243,7 +246,42 @@ class _Reader:
         found = await self.try_list(
             "events", self.api.events.list(namespace=obj.metadata.namespace, field_selector=selector)
         )
-        return [e for e in found if e.involved_object.uid in ("", obj.metadata.uid) or kind == "Node"]
+        own = [e for e in found if e.involved_object.uid in ("", obj.metadata.uid) or kind == "Node"]
+        return await self.drop_granted(own)
+
+    async def drop_granted(self, events: list[Event]) -> list[Event]:
+        """Return the events without the denied requests that would be allowed now."""
+        denied = list(dict.fromkeys(filter(None, map(denials.denial_of, events))))
+        granted = {each for each in denied[:REVIEWS_MAX] if await _is_allowed(self.api, each)}
+        return [event for event in events if denials.denial_of(event) not in granted]
+
+
+async def _is_allowed(api: Api, denial: denials.Denial) -> bool:
+    """Return whether a request is allowed by now; False if this user may not ask."""
+    from steersman import auth_reviews
+    from steersman.authorization.v1 import LocalSubjectAccessReview, SubjectAccessReview
+
+    # The administrator of a namespace may create only the local kind.
+    review = LocalSubjectAccessReview() if denial.namespace else SubjectAccessReview()
+    review.metadata.namespace = denial.namespace
+    spec = review.spec
+    spec.user = denial.user
+    home = denial.user.rpartition(":")[0].rpartition(":")[2]
+    spec.groups.extend(["system:authenticated", "system:serviceaccounts", f"system:serviceaccounts:{home}"])
+    if denial.resource.startswith("/"):
+        spec.non_resource_attributes.verb = denial.verb
+        spec.non_resource_attributes.path = denial.resource
+    else:
+        asked = spec.resource_attributes
+        qualified, _, asked.subresource = denial.resource.partition("/")
+        asked.resource, _, asked.group = qualified.partition(".")
+        asked.verb = denial.verb
+        asked.namespace = denial.namespace
+        asked.name = denial.name
+    try:
+        return (await auth_reviews.ask(api, review)).status.allowed
+    except (errors.Forbidden, errors.Invalid):
+        return False
 
 
 async def _get_or_none(reading: Awaitable[T]) -> T | None:

@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING
 
 from steersman.core.v1 import ContainerStatus
 from steersman.rules.conditions import condition
+from steersman.rules.pods.denials import denial_of
 from steersman.rules.services import kube_api
 from steersman.rules.volumes.persistent_volumes import SELECTED_NODE, claims_in
 
 from steer.columns import registry
-from steer.why import lost_nodes, scheduling
+from steer.why import lost_nodes, permissions, scheduling
 from steer.why.facts import Explanation, Facts, Finding, ago, deletion, format_event, newest, one_line
 
 if TYPE_CHECKING:
@@ -68,6 +69,8 @@ def _findings(facts: Facts[Pod]) -> Iterator[Finding | None]:
     yield _terminating(facts)
     if (deleted := newest(facts.events, "Deleted")) is not None:
         yield Finding(one_line(deleted.message), good=True)
+    if pod.status.phase != "Succeeded":
+        yield from permissions.missing_permissions(facts)
     if pod.status.phase in ("Succeeded", "Failed"):
         yield _finished(facts)
         yield from _containers(facts)
@@ -365,6 +368,8 @@ def _image(facts: Facts[Pod], what: str, status: ContainerStatus) -> Finding:
         advice = [f"{image!r} is not a valid image name; correct spec.containers[].image"]
     elif status.state.waiting.reason == "ErrImageNeverPull":
         advice = ["the image is not present on the node, and imagePullPolicy is Never"]
+    elif image.startswith("localhost/"):
+        advice = [f"node {pod.spec.node_name} lacks this local image: repeat steer build or steer operator deploy"]
     elif any(word in lower for word in ("unauthorized", "authentication", "denied", "forbidden", "401", "403")):
         secrets = [s.name for s in pod.spec.image_pull_secrets]
         used = (
@@ -515,7 +520,7 @@ def _other_warnings(facts: Facts[Pod]) -> Iterator[Finding]:
         "ErrImageNeverPull",
         "FailedPreStopHook",
     }
-    for reason in sorted({e.reason for e in facts.events if e.type == "Warning"} - covered):
+    for reason in sorted({e.reason for e in facts.events if e.type == "Warning" and not denial_of(e)} - covered):
         event = newest(facts.events, reason)
         if event is not None:
             yield Finding(format_event(event, facts.now), good=False)
