@@ -12,9 +12,8 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from tests.support.clients import BUILD, GRPCURL, PROTO, Served, declared_services, run
+from tests.support.clients import GRPCURL_DIRECTORY, PROTO, Served, declared_services, grpcurl_directory, run
 
-CACHE = BUILD / GRPCURL.rpartition("/")[2]
 UNAUTHENTICATED, PERMISSION_DENIED = 64 + 16, 64 + 7  # grpcurl's exit code is 64 and the status
 
 Json = dict[str, Any]
@@ -92,7 +91,7 @@ class Grpcurl:
 
     def _command(self, *arguments: str, data: Json | None) -> list[str]:
         given = [] if data is None else ["-d", json.dumps(data)]
-        return [str(CACHE / "grpcurl"), *self._options, *given, self._served.address, *arguments]
+        return [str(GRPCURL_DIRECTORY / "grpcurl"), *self._options, *given, self._served.address, *arguments]
 
 
 CONFIG_MAPS = "steersman.core.v1.ConfigMaps"
@@ -106,13 +105,7 @@ def settings(name: str, **data: str) -> Json:
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def nobody(served: Served) -> Grpcurl:
     """It proves nothing."""
-    program = CACHE / "grpcurl"
-    if not program.exists():
-        # The module cache stays writable, so that build/ can be removed like everything else in it.
-        code, output = await run(
-            "go", "install", GRPCURL, GOBIN=str(CACHE), GOPATH=str(CACHE / "go"), GOFLAGS="-modcacherw"
-        )
-        assert code == 0, output
+    await grpcurl_directory()
     return Grpcurl(served)
 
 

@@ -13,6 +13,7 @@ from tests.scheduler.control_plane import ControlPlane
 
 GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4"
 BUILD = Path(__file__).parents[2] / "build"
+GRPCURL_DIRECTORY = BUILD / GRPCURL.rpartition("/")[2]
 PROTO = Path(__file__).parents[2] / "proto"
 
 
@@ -60,3 +61,15 @@ async def run(*command: str, cwd: Path | None = None, **environment: str) -> tup
         raise
     assert process.returncode is not None
     return process.returncode, output.decode()
+
+
+async def grpcurl_directory() -> Path:
+    """Return the directory of grpcurl, which Go builds once."""
+    cache = GRPCURL_DIRECTORY
+    if not (cache / "grpcurl").exists():
+        # The module cache stays writable, so that build/ can be removed like everything else in it.
+        code, output = await run(
+            "go", "install", GRPCURL, GOBIN=str(cache), GOPATH=str(cache / "go"), GOFLAGS="-modcacherw"
+        )
+        assert code == 0, output
+    return cache

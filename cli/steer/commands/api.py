@@ -77,12 +77,8 @@ def grpcurl(
     all_namespaces: bool,
 ) -> None:
     """Print a grpcurl command with the cluster's address and your credentials. It is not run."""
-    import json
-
-    from google.protobuf.json_format import MessageToDict
-
     from steer.rpc.methods import find_method, find_service
-    from steer.rpc.requests import Input, build_requests
+    from steer.rpc.requests import Input, build_requests, to_json
     from steer.rpc.shell import command_line
 
     context, files = _credentials(ctx, namespace)
@@ -103,7 +99,7 @@ def grpcurl(
 
     async def work(api: Api) -> None:
         for request in build_requests(api, found, given):
-            show(str(found), json.dumps(MessageToDict(request), ensure_ascii=False))
+            show(str(found), to_json(request))
 
     session.run(ctx, namespace, work)
 

@@ -14,6 +14,19 @@ from steersman.messages import descriptors
 from steer.errors import USAGE, CommandError
 from steer.selection.suggestions import did_you_mean
 
+# The services that the apiserver does not have, by the starts of their names.
+_OTHER_SERVERS = {
+    "steersman.admission.": "a webhook",
+    "steersman.apiextensions.v1.ConversionWebhook": "a webhook",
+    "steersman.cloud.": "a cloud provider",
+    "steersman.dashboard.": "the dashboard",
+    "steersman.metrics.v1.MetricsProvider": "a metrics provider",
+    "steersman.netproxy.": "each node's netproxy",
+    "steersman.nodeagent.": "each node's agent",
+    "steersman.scheduler.v1.Extender": "a scheduler extender",
+    "steersman.scheduler.": "the scheduler",
+}
+
 
 @dataclass(frozen=True)
 class Method:
@@ -38,19 +51,37 @@ class Method:
     def __str__(self) -> str:
         return f"{self.service}/{self.name}"
 
+    @property
+    def is_namespaced(self) -> bool:
+        """False for the methods of a cluster-scoped kind."""
+        kind = _kind_of(self.service)
+        return self.service != "steersman.metrics.v1.Nodes" if kind is None else kind.namespaced
+
+
+def _kind_of(service: str) -> kinds.Kind | None:
+    return next((kind for kind in (*kinds.built_in(), *kinds.custom()) if kind.service == service), None)
+
+
+def _other_server(service: str) -> str:
+    return next((server for start, server in _OTHER_SERVERS.items() if service.startswith(start)), "")
+
 
 def find_service(word: str) -> str:
     """Return the full name of a service for the name of a kind ("pods", "deploy"), or of a service.
 
     Raises:
-        CommandError: there is none, or several.
+        CommandError: there is none or several, or the apiserver does not serve it.
     """
     try:
         return kinds.by_name(word).service
     except kinds.UnknownKindError:
         pass
-    names = [name for name, _ in _services()]
+    names = [*(name for name, _ in _services()), *(kind.service for kind in kinds.custom())]
     found = [name for name in names if word.lower() in (name.lower(), name.rpartition(".")[2].lower())]
+    if found and all(map(_other_server, found)):
+        server = _other_server(found[0])
+        raise CommandError(f"{found[0]} is served by {server}, not by the apiserver; see docs/debugging.md", USAGE)
+    found = [name for name in found if not _other_server(name)]
     if len(found) > 1:
         raise CommandError(f"{word!r} is ambiguous: {', '.join(found)}", USAGE)
     if not found:
@@ -66,8 +97,11 @@ def find_method(service: str, word: str) -> Method:
     Raises:
         CommandError: the service has no such method.
     """
-    module = importlib.import_module(next(module for name, module in _services() if name == service))
-    methods = module.DESCRIPTOR.services_by_name[service.rpartition(".")[2]].methods
+    if (kind := _kind_of(service)) is not None:
+        methods = kind.descriptor.methods
+    else:
+        module = importlib.import_module(next(module for name, module in _services() if name == service))
+        methods = module.DESCRIPTOR.services_by_name[service.rpartition(".")[2]].methods
     wanted = word.replace("-", "").lower()
     for method in methods:
         if method.name.lower() == wanted:

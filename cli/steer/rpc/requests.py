@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from google.protobuf.json_format import MessageToJson
 from google.protobuf.message import Message
 from steersman import kinds
 from steersman.client import Api
-from steersman.messages import codec
+from steersman.messages import codec, exact_values
 
 from steer.errors import USAGE, CommandError
+from steer.output.results import print_note
+from steer.rpc import defaults
 from steer.rpc.methods import Method
 from steer.selection import resources
 
@@ -41,16 +45,25 @@ def build_requests(api: Api, method: Method, given: Input) -> list[Message]:
         CommandError: the input does not fit to the method.
         ManifestError: a manifest is invalid.
     """
+    requests = _read_requests(api, method, given)
+    for request in requests:
+        defaults.complete(method, request, "" if given.all_namespaces else api.namespace)
+    return requests
+
+
+def _read_requests(api: Api, method: Method, given: Input) -> list[Message]:
     request = _decode(method, _read(given.data))
     fields = method.request.DESCRIPTOR.fields_by_name
-    if "namespace" in fields and not request.namespace and not given.all_namespaces and _is_namespaced(method):
-        request.namespace = api.namespace
     if "object" not in fields:
         if given.filenames:
             raise CommandError(f"{method} takes no object; give the fields of the request with -d", USAGE)
         return [request]
     if request.HasField("object") and not given.filenames:
         return [request]
+    if method.name == "UpdateScale":
+        raise CommandError(
+            f"{method} takes a Scale: -d 'object: {{metadata: {{name: web}}, spec: {{replicas: 2}}}}'", USAGE
+        )
     if not given.filenames and sys.stdin.isatty():
         raise CommandError(f"{method} takes an object: give a manifest on standard input or with -f", USAGE)
     requests = []
@@ -63,11 +76,6 @@ def build_requests(api: Api, method: Method, given: Input) -> list[Message]:
         one.object.CopyFrom(target.manifest)
         requests.append(one)
     return requests
-
-
-def _is_namespaced(method: Method) -> bool:
-    kind = next((kind for kind in kinds.every() if kind.service == method.service), None)
-    return kind is None or kind.namespaced
 
 
 def _read(text: str) -> str:
@@ -83,6 +91,17 @@ def _decode(method: Method, text: str) -> Any:
         raise CommandError(f"-d is neither JSON nor YAML: {error}", USAGE) from error
     except codec.DecodeError as error:
         raise CommandError(f"{method.request.DESCRIPTOR.name}: {error}", USAGE) from error
+
+
+def to_json(request: Message) -> str:
+    """Return a request as grpcurl takes it, without the hidden field of custom kinds, which reflection lacks."""
+
+    def without_notes(data: dict[str, object]) -> dict[str, object]:
+        if data.pop(f"{exact_values.NAME}*", None):
+            print_note("warning: grpcurl cannot send [], {} or null in a custom resource; steer api call can")
+        return data
+
+    return json.dumps(json.loads(MessageToJson(request), object_hook=without_notes), ensure_ascii=False)
 
 
 def to_data(message: Message) -> dict[str, Any]:

@@ -9,6 +9,9 @@ from steersman.config import Context
 
 from steer.rpc.credentials import CredentialFiles
 
+# Linux starts no program with an argument of more than 128 KiB.
+ARGUMENT_BYTES_MAX = 100_000
+
 
 def command_line(
     context: Context, files: CredentialFiles, metadata: Sequence[tuple[str, str]], target: str, *, data: str = ""
@@ -31,7 +34,10 @@ def command_line(
     if context.server_name:
         # Also the name that the server's certificate must have.
         parts.append(f"-authority {shlex.quote(context.server_name)}")
-    if data:
+    if len(data.encode()) > ARGUMENT_BYTES_MAX:
+        # printf is part of the shell, and so has no such limit.
+        parts = [f"printf %s {shlex.quote(data)} |", *parts, "-d @"]
+    elif data:
         parts.append(f"-d {shlex.quote(data)}")
     return " ".join([*parts, shlex.quote(_first_server(context)), target])
 
