@@ -8,6 +8,8 @@ import tarfile
 from datetime import date
 from pathlib import Path
 
+from steer.images.image import split_name
+
 from host.errors import ClusterError
 
 DOCUMENT_BYTES_MAX = 20 * 1024 * 1024
@@ -31,7 +33,7 @@ def image_names(archive: Path, today: date) -> list[str]:
             names = [_oci_name(each.get("annotations") or {}, today) for each in manifests]
         else:
             images = json.loads(documents[_DOCKER_MANIFEST])
-            names = [_full_name(tag) for each in images for tag in each.get("RepoTags") or ()]
+            names = [str(split_name(tag)) for each in images for tag in each.get("RepoTags") or ()]
     except (OSError, EOFError, tarfile.TarError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise ArchiveError(
             "not an archive of images; make one with docker save, or pack an OCI layout with tar"
@@ -55,13 +57,3 @@ def _oci_name(annotations: dict[str, str], today: date) -> str:
     reference = annotations.get("org.opencontainers.image.ref.name", "")
     is_tag = reference and not any(each in reference for each in "/:@")
     return f"import-{today.isoformat()}:{reference}" if is_tag else reference
-
-
-def _full_name(name: str) -> str:
-    """Return a name of Docker with its registry: "docker.io/library/app:1" for "app:1"."""
-    registry, slash, path = name.partition("/")
-    if not slash or not (registry == "localhost" or "." in registry or ":" in registry):
-        registry, path = "docker.io", name
-    if registry in ("docker.io", "index.docker.io"):
-        return f"docker.io/{path}" if "/" in path else f"docker.io/library/{path}"
-    return name

@@ -1,4 +1,4 @@
-"""`steer image`: images of this machine for the nodes of a cluster on it."""
+"""`steer image`: images of this machine for the nodes of a cluster."""
 
 from __future__ import annotations
 
@@ -6,17 +6,22 @@ import shutil
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from datetime import datetime
 from pathlib import Path
 
 import click
+from steer import session
 from steer.errors import CommandError
+from steer.images.image import split_name
+from steer.images.node_images import Delivery, NodeImages
 from steersman._base import file_tree
+from steersman.config import ConfigError
 
 from host.commands.errors import explained
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
-from host.runtime import containerd
+from host.runtime import archives, containerd
 from host.runtime.containerd import LOAD_TIMEOUT_S
 from host.services import supervisor
 from host.subprocesses import run
@@ -24,12 +29,12 @@ from lab.layout import Lab
 from operations.choice import Effect, Kind
 from operations.commands.options import name_option
 from operations.namespace_lab import NamespaceLab
-from operations.resolution import resolve
+from operations.resolution import resolve, resolve_if_here
 
 
 @click.group()
 def image() -> None:
-    """Give the nodes of a cluster images of this machine."""
+    """Give the nodes of a cluster images of this machine. steer build makes one from a directory."""
 
 
 @image.command(
@@ -43,15 +48,14 @@ Examples:
 @name_option()
 @click.pass_context
 def load(ctx: click.Context, source: str, name: str | None) -> None:
-    """Load a local image into every running node, without a registry."""
+    """Load a local image into every node, without a registry. The exit code is not 0 if a node is left out."""
     with explained():
-        lab, _ = _lab(ctx, name)
-        nodes, progress = _running_nodes(lab), Progress()
-        with (
-            _archive(source, lab, progress) as archive,
-            progress.step(f"loading into {', '.join(node.name for node in nodes)}"),
-        ):
-            loaded = _load(nodes, archive)
+        if name is None and _has_context(ctx) and not isinstance(resolve_if_here(ctx), NamespaceLab):
+            loaded, delivery = _load_through_api(ctx, source)
+        else:
+            loaded, delivery = _load_into_lab(_lab(ctx, name)[0], source)
+    if not delivery.loaded:
+        delivery.check_complete()
     if not loaded:
         raise CommandError(f"the images in {source} have no names; give docker save a name and not an id")
     for each in loaded:
@@ -60,6 +64,39 @@ def load(ctx: click.Context, source: str, name: str | None) -> None:
             click.echo(
                 "  (pods pull the tag 'latest' each time, unless they set imagePullPolicy: IfNotPresent)", err=True
             )
+    delivery.check_complete()
+
+
+def _has_context(ctx: click.Context) -> bool:
+    try:
+        session.load_context(ctx, None)
+    except ConfigError:
+        return False
+    return True
+
+
+def _load_into_lab(lab: Lab, source: str) -> tuple[list[str], Delivery]:
+    """Load through the sockets of the runtimes, which needs no control plane."""
+    nodes = _running_nodes(lab)
+    names = [node.name for node in nodes]
+    progress = Progress()
+    with _archive(source, lab.home, progress) as archive, progress.step(f"loading into {', '.join(names)}"):
+        loaded = _load(nodes, archive)
+    stopped = {
+        node.name: "the node is stopped; start it, and repeat the command" for node in lab.nodes if node not in nodes
+    }
+    return loaded, Delivery(names, stopped)
+
+
+def _load_through_api(ctx: click.Context, source: str) -> tuple[list[str], Delivery]:
+    with _archive(source, None, Progress()) as archive:
+        try:
+            names = archives.image_names(archive, datetime.now().astimezone().date())
+        except archives.ArchiveError as error:
+            raise CommandError(f"{source}: {error}") from error
+        # CRI does not find a name without a registry, which an OCI layout can have.
+        usable = [each for each in names if str(split_name(each)) == each]
+        return names, session.run(ctx, None, lambda api: NodeImages(api, archive.parent).load_archive(archive, usable))
 
 
 @image.command(
@@ -84,7 +121,7 @@ def push(ctx: click.Context, source: str, name: str | None) -> None:
             raise CommandError(f"the cluster {lab.name!r} has no registry; steer up --registry-port 5000 adds one")
         [node, *_], progress = _running_nodes(lab), Progress()
         registry = f"localhost:{settings.registry_port}"
-        with _archive(source, lab, progress) as archive, progress.step(f"pushing to {registry}"):
+        with _archive(source, lab.home, progress) as archive, progress.step(f"pushing to {registry}"):
             pushed = containerd.push_archive(node, archive, registry)
     for each in pushed:
         click.echo(each)
@@ -104,12 +141,12 @@ def _running_nodes(lab: Lab) -> list[Machine]:
 
 
 @contextmanager
-def _archive(source: str, lab: Lab, progress: Progress) -> Iterator[Path]:
+def _archive(source: str, parent: Path | None, progress: Progress) -> Iterator[Path]:
     """Yield an archive as it is, and an image of Docker as an archive."""
     if Path(source).is_file():
         yield Path(source)
         return
-    with file_tree.temporary_directory(parent=lab.home) as folder:
+    with file_tree.temporary_directory(parent=parent) as folder:
         archive = Path(folder) / "image.tar"
         with progress.step(f"exporting {source} from Docker"):
             _save(source, archive)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import glob
+import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
@@ -204,6 +205,9 @@ def _read_text(content: str, source: str, found: ManifestReading) -> None:
         return
     try:
         for document in text.documents(content):
+            if _is_compose_file(document.data):
+                found.problems.append((Place(source, document.line_of(())), _about_compose(source)))
+                continue
             found.warnings += [
                 (Place(source, line), f"the key {key!r} is a duplicate in one mapping, and the last one counts")
                 for line, key in document.repeated
@@ -219,6 +223,20 @@ def _read_text(content: str, source: str, found: ManifestReading) -> None:
     except text.SyntaxProblem as error:
         language = "JSON" if text.is_json(content) else "YAML"
         found.problems.append((Place(source, error.line), f"not {language}: {error.reason}"))
+
+
+def _is_compose_file(data: object) -> bool:
+    if not isinstance(data, dict) or "kind" in data or "apiVersion" in data:
+        return False
+    return isinstance(data.get("services"), dict) or (
+        isinstance(data.get("include"), list) and {*data} <= {"name", "include"}
+    )
+
+
+def _about_compose(source: str) -> str:
+    file = shlex.quote(source) if source.endswith(SUFFIXES) and "://" not in source else "FILE"
+    command = f"kompose convert -f {file} --stdout | steer apply -f -"
+    return f"this is a Docker Compose file, not a manifest; kompose converts it: {command}"
 
 
 def _read_proto(content: str, source: str, found: ManifestReading) -> None:

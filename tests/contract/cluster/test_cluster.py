@@ -80,6 +80,16 @@ def test_pods_and_services_have_addresses_of_both_families(cluster):
         assert sum(answers(address).values()) == 20, "pods with the label are admitted in both families"
 
 
+def test_a_directory_becomes_an_image_on_every_node(cluster):
+    # Compose runs steer in a container, whose working directory is a copy of the repository.
+    directory = str(EXAMPLE.parent) if cluster.name else "examples"
+    done = cluster.run("build", directory, "--base", "steersman.local/busybox:1", "--", "cat", EXAMPLE.name)
+    assert done.code == 0, done.err
+    image = re.search(r"loaded (\S+) into \S+, \S+", done.out + done.err)[1]
+    cluster.steer("run", "built", "--image", image, "--restart=Never")
+    eventually_sync(lambda: "kind: Deployment" in cluster.run("logs", "built").out, 300, poll_s=0.5)
+
+
 def test_the_logs_of_containers_reach_the_collector(cluster):
     image = re.search(r"image: (\S+)", EXAMPLE.read_text())[1]
     cluster.steer("run", "talker", "--image", image, "--restart=Never", "--command", "--", "echo", "exported")
