@@ -38,6 +38,10 @@ def _node_of(request: _Request | None) -> str:
     return "" if request is None else request.name
 
 
+def _encode(request: _Request) -> bytes:
+    return request.SerializeToString()
+
+
 class _ImageMethod(ApiMethod):
     """A method of this service, which is authorized as the subresource `images` of a node."""
 
@@ -73,18 +77,19 @@ def handler(pipeline: RequestPipeline, nodes: Registry, node_channel: NodeChanne
             if not address:
                 raise errors.NodeUnreachable(name, "it has not reported the address of its agent")
 
-            async def requests() -> AsyncIterator[bytes]:
-                yield first.SerializeToString()
+            async def requests() -> AsyncIterator[_Request]:
+                yield first
                 if isinstance(given, AsyncIterator):
                     async for request in given:
-                        yield request.SerializeToString()
+                        yield request
 
-            async for response in relay(name, node_channel(name, address).stream_stream(method.path)(requests())):
+            channel = node_channel(name, address)
+            async for response in relay(name, channel.stream_stream(method.path, _encode)(requests())):
                 yield response
 
         return call
 
-    methods = {}
+    methods: dict[str, grpc.RpcMethodHandler[_Request, object]] = {}
     for rpc in _DESCRIPTOR.methods:
         method = _ImageMethod(rpc.name)
         create = grpc.stream_stream_rpc_method_handler if method.takes_stream else grpc.unary_stream_rpc_method_handler

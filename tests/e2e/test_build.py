@@ -12,7 +12,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from steer.images.directory import list_files
 
-from host.runtime import images
+from host.runtime import containerd, images
 from tests.e2e.cluster import REPOSITORY, STEER, world
 from tests.support.cli.cluster import INTERRUPTIBLE
 from tests.support.docker import Docker
@@ -201,6 +201,16 @@ def test_a_node_that_is_down_fails_the_command_and_the_others_get_the_image(tmp_
             assert "1 of 2 nodes did not get the image:\n  n2: " in done.err
             assert done.out.strip() in project.images_on(lab.lab.nodes[0])
 
+        deploy = ("build", *BASE, "--deploy", "--", "sleep", "inf")
+        eventually_sync(lambda: "NotReady" in lab.steer("get", "nodes"), 120, poll_s=0.5)
+        done = project.run(*deploy)
+        assert (done.code, "is ready" in done.err) == (1, True), done.err
+        lab.steer("node", "start", "n2", "--name", lab.name)
+        lab.steer("cordon", "n1")
+        project.steer("scale", f"deploy/{project.name}", "--replicas=2")
+        eventually_sync(lambda: "repeat steer build" in project.steer("why", f"deploy/{project.name}"), 120, poll_s=0.5)
+        project.succeed(*deploy)
+
 
 @pytest.fixture(params=["buildah", "podman", "docker"])
 def builder(request, project, tmp_path):
@@ -234,6 +244,9 @@ def test_a_dockerfile_builds_on_a_built_in_image_and_ignores_the_same_files(proj
     steps = f"FROM {images.BUSYBOX}\nCOPY . /src\nRUN cd /src && find . -type f >/index.html\n"
     project.write("Dockerfile", f'{steps}CMD ["httpd", "-f", "-p", "8080"]\n')
     words = ("build", "--builder", builder, "--builder-flag=--network=host", "--deploy", "--port", "8080")
+    if builder != "docker":
+        # As for nodes: crun refuses a machine with both versions of cgroups.
+        words += (f"--builder-flag=--runtime={containerd.oci_runtime(has_own_cgroup_mounts=False)}",)
     project.succeed(*words)
     copied = {os.path.normpath(each) for each in eventually_sync(project.page, 60).split()}
     assert copied == {name for name, path in list_files(project.directory).items() if path.is_file()}

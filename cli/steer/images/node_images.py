@@ -175,12 +175,12 @@ class NodeImages:
     async def _stream(
         self, method: str, requests: Iterable[Message], response: type[M], timeout_s: float
     ) -> AsyncIterator[M]:
-        async def encoded() -> AsyncIterator[bytes]:
+        async def sent() -> AsyncIterator[Message]:
             for request in requests:
-                yield request.SerializeToString()
+                yield request
 
-        start = self._api.channel.stream_stream(f"/{SERVICE}/{method}", response_deserializer=response.FromString)
-        call = start(encoded(), metadata=self._api.metadata, timeout=timeout_s)
+        start = self._api.channel.stream_stream(f"/{SERVICE}/{method}", _encode, response.FromString)
+        call = start(sent(), metadata=self._api.metadata, timeout=timeout_s)
         try:
             async for answer in call:
                 yield answer
@@ -188,6 +188,10 @@ class NodeImages:
             raise errors.from_rpc(error) from None
         finally:
             call.cancel()
+
+
+def _encode(request: Message) -> bytes:
+    return request.SerializeToString()
 
 
 def _reason(error: errors.ApiError | CommandError) -> str:

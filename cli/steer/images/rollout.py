@@ -15,6 +15,7 @@ from steersman.core.v1 import Container, Pod, PodSpec, Service
 from steersman.rules import selectors
 from steersman.rules.conditions import is_ready, is_terminating
 
+from steer.apply.applier import delete_if_unchanged
 from steer.commands import why
 from steer.errors import CommandError
 from steer.flags.params import MANAGER
@@ -145,6 +146,9 @@ async def wait_until_ready(api: Api, rollout: Rollout, timeout_s: float) -> None
         name = printers.full_name(workload)
         selector = str(selectors.of_message(workload.spec.selector))
         wanted = _programs(workload.spec.template.spec)
+        for pod in await api.pods.list(namespace=api.namespace, label_selector=selector):
+            if _has_missed_image(pod, rollout) and await delete_if_unchanged(api, pod, "Background") is not None:
+                print_note(f"pod/{pod.metadata.name} deleted: it was waiting to pull the image")
         while True:
             current = await api.resource(kinds.of(workload)).get(workload)
             if rollout_status.progress(current, name).done:
@@ -159,6 +163,16 @@ async def wait_until_ready(api: Api, rollout: Rollout, timeout_s: float) -> None
                 )
             await asyncio.sleep(POLL_S)
         print_note(f"{name} is ready")
+
+
+def _has_missed_image(pod: Pod, rollout: Rollout) -> bool:
+    """Return whether a pod came to its node before the image did. Its next attempt may be minutes away."""
+    names = {
+        each.name for each in (*pod.spec.init_containers, *pod.spec.containers) if each.image == str(rollout.image)
+    }
+    statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
+    waits = any(each.name in names and each.state.waiting.reason in IMAGE_REASONS for each in statuses)
+    return waits and pod.spec.node_name in rollout.delivery.loaded and bool(pod.metadata.owner_references)
 
 
 def _programs(spec: PodSpec) -> set[tuple[str, ...]]:

@@ -45,7 +45,7 @@ async def inspect(
         config.save(configuration, _with_absolute_paths(context))
         paths = os.pathsep.join(str(each) for each in (packages, os.environ.get("PYTHONPATH")) if each)
         variables = {**os.environ, "STEERCONFIG": str(configuration), "PYTHONPATH": paths}
-        command = (sys.executable, program, *flags_in(context.namespace), *flags, f"--write-permissions={answer}")
+        command = (sys.executable, str(program), *flags_in(context.namespace), *flags, f"--write-permissions={answer}")
         try:
             async with asyncio.timeout(TIMEOUT_S):
                 await run_program(program.name, *command, cwd=directory, env=variables)
