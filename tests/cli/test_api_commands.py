@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 from dataclasses import dataclass
 
@@ -72,6 +73,8 @@ def send_like_grpcurl(cluster, line):
 
 
 def run_in_shell(_cluster, line):
+    if shutil.which("go") is None:
+        pytest.skip("needs Go to build grpcurl")
     variables = {**os.environ, "PATH": f"{asyncio.run(grpcurl_directory())}:{os.environ['PATH']}"}
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen(["sh"], env=variables, text=True, **pipes) as shell:

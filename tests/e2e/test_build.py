@@ -170,6 +170,7 @@ def test_a_program_that_crashes_fails_the_command_with_its_output(project):
     assert "  no database" in done.err
 
 
+@pytest.mark.long
 def test_a_tag_moves_while_a_pod_uses_it_and_a_base_of_one_node_reaches_all(project, tmp_path):
     first, *_, last = project.lab.lab.nodes
     base = f"localhost/base-{project.name}:1"

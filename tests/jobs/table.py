@@ -62,7 +62,7 @@ JOBS = (
     Job(
         "e2e",
         "whole labs, among them a lost control plane and a restored backup, and an installed machine",
-        _e2e("high_availability volume_backups tutorial listen identity tokens read_commands write_commands")
+        _e2e("build high_availability volume_backups tutorial listen identity tokens read_commands write_commands")
         + " host/test_reset.py",
         without="long",
         is_in_ci=True,
@@ -74,7 +74,7 @@ JOBS = (
     Job(
         "exhaustive",
         "the long variants of the components' tests",
-        "addons apiserver controllers grpcwire netproxy scheduler security store",
+        "addons apiserver cli controllers grpcwire netproxy scheduler security store",
     ),
 )
 BY_NAME = {job.name: job for job in JOBS}

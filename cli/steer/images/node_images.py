@@ -16,6 +16,7 @@ from steersman.client import Api
 from steersman.core.v1 import Node
 from steersman.images.v1 import node_images_pb2 as messages
 from steersman.rules.conditions import is_ready
+from steersman.rules.nodes import simulated
 
 from steer.errors import CommandError
 from steer.images import archives
@@ -59,6 +60,9 @@ class NodeImages:
     async def list_nodes(self) -> list[Node]:
         """Return all nodes. Raises CommandError if none can take an image."""
         nodes = await self._api.nodes.list()
+        if nodes and all(map(simulated.is_simulated, nodes)):
+            remedy = "run the program on this machine, or start real nodes with steer up"
+            raise CommandError(f"no node takes an image: {simulated.NO_CONTAINERS}; {remedy}")
         if not any(map(is_ready, nodes)):
             raise CommandError("no node is ready; see steer get nodes")
         return nodes
