@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 
 import grpc
+from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 from steersman.images.v1 import node_images_pb2 as messages
 from typing_extensions import override
@@ -89,7 +90,7 @@ def handler(pipeline: RequestPipeline, nodes: Registry, node_channel: NodeChanne
 
         return call
 
-    methods: dict[str, grpc.RpcMethodHandler[_Request, object]] = {}
+    methods: dict[str, grpc.RpcMethodHandler[Message, object]] = {}
     for rpc in _DESCRIPTOR.methods:
         method = _ImageMethod(rpc.name)
         create = grpc.stream_stream_rpc_method_handler if method.takes_stream else grpc.unary_stream_rpc_method_handler
