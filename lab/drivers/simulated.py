@@ -72,7 +72,8 @@ class SimulatedDriver(LocalDriver):
     @override
     def status(self) -> Status:
         known = self._read()
-        rows, is_healthy = supervised.service_rows(known.control)
+        # The supervisor says STARTING for a second, and `steer up` may have returned before.
+        rows, is_healthy = supervised.service_rows(known.control, ("STARTING", "RUNNING"))
         problems = [
             f"{text}: {join_names(sorted(names), NAMES_MAX)}; steer lab {verb} {self.name} brings them back"
             for names, text, verb in ((known.stopped, "Stopped", "start"), (known.isolated, "Cut off", "heal"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Container
 
 from host.machine import Machine
 from host.plan.cluster_settings import UP, ClusterSettings, flags_of
@@ -12,8 +13,8 @@ from lab.drivers.driver import DriverError
 HEADINGS = ["MACHINE", "ADDRESS", "SERVICE", "STATE", "FOR", "LOG"]
 
 
-def service_rows(machine: Machine) -> tuple[list[list[str]], bool]:
-    """Return a row for each service of a machine, and whether all of them run."""
+def service_rows(machine: Machine, healthy: Container[str] = ("RUNNING",)) -> tuple[list[list[str]], bool]:
+    """Return a row for each service of a machine, and whether all of them are in a healthy state."""
     from steer.columns import cells
 
     try:
@@ -25,7 +26,7 @@ def service_rows(machine: Machine) -> tuple[list[list[str]], bool]:
         since = cells.duration(max(0, int(time.time() - state.since))) if state.since else "-"
         log = str(machine.logs / f"{state.name}.log")
         rows.append([machine.name, str(machine.address), state.name, state.state, since, log])
-    return rows, all(state.state == "RUNNING" for state in states)
+    return rows, all(state.state in healthy and not state.is_failing for state in states)
 
 
 def log_command(machine: Machine, service: str, *, lines: int, follow: bool) -> list[str]:

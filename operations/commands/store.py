@@ -31,7 +31,7 @@ MACHINE = Path("/etc/steersman")
 
 @click.group()
 @click.option(
-    "--endpoint", help="Client URL of a member.  [default: that of this machine, otherwise http://127.0.0.1:2379]"
+    "--endpoint", help="Client URL of a member.  [default: that of this machine or the simulated cluster, otherwise http://127.0.0.1:2379]"
 )
 @click.option("--cacert", type=_FILE, help="CA of the member's certificate (PEM).")
 @click.option("--cert", type=_FILE, help="Client certificate (PEM).")
@@ -41,7 +41,29 @@ def store(
     context: click.Context, endpoint: str | None, cacert: Path | None, cert: Path | None, key: Path | None
 ) -> None:
     """Back up and restore the store; show the history of a key; list and change the members."""
-    context.obj = (endpoint, cacert, cert, key) if endpoint else _member_of_machine() or (LOCAL, cacert, cert, key)
+    known = None if endpoint else _member_of_machine() or _member_of_simulation(context)
+    context.obj = known or (endpoint or LOCAL, cacert, cert, key)
+
+
+def _member_of_simulation(context: click.Context) -> tuple[str, Path, Path, Path] | None:
+    """Return the same as `_member_of_machine` if the current context is that of a simulated cluster."""
+    from steer import session
+    from steersman import config
+
+    from host.plan.common_flags import STORE_PORT
+    from lab.layout import LayoutError
+    from lab.simulated import ports, state
+
+    flags = session.global_options_of(context)
+    try:
+        current = config.load(flags.config, flags.context)
+        lab = state.locate(current.name)
+    except (config.ConfigError, LayoutError):
+        return None
+    if current.authority != lab.pki / "ca.crt" or (simulation := state.read(lab)) is None:
+        return None
+    identity = lab.pki / "apiserver-store-client.pem"
+    return f"https://{ports.address(simulation, STORE_PORT)}", lab.pki / "store-ca.crt", identity, identity
 
 
 def _member_of_machine() -> tuple[str, Path, Path, Path] | None:
