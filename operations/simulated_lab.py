@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from steersman.rules.nodes.simulated import NO_CONTAINERS
 from typing_extensions import override
 
 from component_base.certificates.renewal import CertificateFile
@@ -21,13 +20,10 @@ from host.progress import Progress
 from host.services import supervisor
 from lab.drivers.driver import Driver
 from lab.drivers.simulated import SimulatedDriver
-from lab.simulated import backup, services
+from lab.simulated import backup, services, state, up
 from lab.simulated.state import CONTROL, Simulation
 from operations import checks
 from operations.cluster import Cluster
-
-# By addon, the command that does its work for the user of this machine.
-_INSTEAD = {"backup": "steer backup", "dashboard": "steer dashboard", "kube-api": "steer kubeconfig"}
 
 
 @dataclass(frozen=True)
@@ -53,14 +49,18 @@ class SimulatedLab(Cluster):
     @override
     def show_addons(self) -> None:
         states = dict.fromkeys((*ADDONS, *BUILT_IN), "needs real nodes")
-        addon_commands.show(states | {name: f"use {command}" for name, command in _INSTEAD.items()})
+        states[services.ADDON] = "enabled" if self.simulation.settings.addons else "disabled"
+        addon_commands.show(states | {name: f"use {command}" for name, command in services.INSTEAD.items()})
 
     @override
     def change_addons(self, *, enable: Sequence[str] = (), disable: Sequence[str] = ()) -> None:
-        if enable:
-            name = enable[0]
-            remedy = f"{_INSTEAD[name]} works without it" if name in _INSTEAD else "steer up as root starts real nodes"
-            raise AddonError(f"the addon {name} cannot be enabled: {NO_CONTAINERS}; {remedy}")
+        services.check_addons(enable)
+        with up.locked(self.simulation.lab):
+            known = state.read(self.simulation.lab)
+            if known is None or not supervisor.is_running(known.control):
+                raise AddonError(f"the cluster has to run for this: {self.simulation.start_command}")
+            addons = tuple({*known.settings.addons, *enable}.difference(disable))
+            up.bring_up(replace(known, settings=replace(known.settings, addons=addons)), self.config, Progress())
 
     @override
     def show_certificates(self) -> None:

@@ -12,7 +12,8 @@ from steersman._client import xds
 from host import requirements
 from host.addons import backup, dashboard, kube_api
 from host.errors import ClusterError
-from host.plan.common_flags import APISERVER_PORT, python, tls
+from host.plan import control_plane
+from host.plan.common_flags import python, tls
 from host.plan.control_plane import ControlPlane
 from host.services.program import Program
 
@@ -91,21 +92,6 @@ def _ingress(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
     return [Program("ingress", command, niceness=5)]
 
 
-def _kube_api(control: ControlPlane, _settings: AddonSettings) -> list[Program]:
-    """Return the translator of Kubernetes' REST API, which runs beside each apiserver."""
-    identity = control.pki / f"{kube_api.NAME}.pem"
-    command = python(
-        "addons.kube_api",
-        f"--config={identity.with_suffix('.config')}",
-        f"--bind-address=:{kube_api.PORT}",
-        f"--socket={control.sockets / f'{kube_api.NAME}.sock'}",
-        f"--apiserver={control.address}:{APISERVER_PORT}",
-        f"--tls-cert-file={identity}",
-        f"--tls-private-key-file={identity}",
-    )
-    return [Program(kube_api.NAME, command)]
-
-
 def _balancer(settings: AddonSettings) -> list[dict[str, Any]]:
     """Return the Service that gives all ingress controllers one address, which outlives any of them."""
     if not settings.has_balancers:
@@ -152,7 +138,7 @@ ADDONS = {
             kube_api.NAME,
             "Kubernetes' REST API at kubernetes.default:443, for operators and other programs in pods",
             ports=(kube_api.PORT,),
-            control_programs=_kube_api,
+            control_programs=lambda control, _: [control_plane.kube_api(control, f":{kube_api.PORT}")],
         ),
         Addon(
             "metrics",

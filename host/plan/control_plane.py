@@ -159,6 +159,21 @@ def controllers(control: ControlPlane) -> Program:
     return Program("controllers", command)
 
 
+def kube_api(control: ControlPlane, bind_address: str) -> Program:
+    """Return the translator of Kubernetes' REST API, which runs beside each apiserver."""
+    identity = control.pki / "kube-api.pem"
+    command = python(
+        "addons.kube_api",
+        f"--config={identity.with_suffix('.config')}",
+        f"--bind-address={bind_address}",
+        f"--socket={control.sockets / 'kube-api.sock'}",
+        f"--apiserver={control.at(APISERVER_PORT)}",
+        f"--tls-cert-file={identity}",
+        f"--tls-private-key-file={identity}",
+    )
+    return Program("kube-api", command)
+
+
 def cloud_controllers(control: ControlPlane, *flags: str, provider: str = "") -> Program:
     """Return the cloud-controller-manager. It calls the provider at an address, or else at the machine's socket."""
     pki = control.pki

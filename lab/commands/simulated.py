@@ -11,19 +11,19 @@ from pathlib import Path
 import click
 from steer.errors import USAGE, CommandError
 
-from host.plan.cluster_settings import FLAGS
+from host.plan.cluster_settings import FLAGS, ClusterSettings
 from host.progress import Progress
-from lab.commands import demo
 from lab.layout import DEFAULT_NAME
 from lab.simulated import services, state, up
 from lab.simulated.state import Simulation
 
 # The settings that have an effect without containers.
-SETTINGS = ("patient", "node_grace_s", "log_level", "history_mb")
+SETTINGS = ("patient", "node_grace_s", "log_level", "history_mb", "addons")
 
 
 def check_flags(values: Mapping[str, object], control_planes: int | None) -> None:
-    """Raise CommandError if flags ask for something that a simulated cluster lacks. It is always offline."""
+    """Refuse flags that ask for something that a simulated cluster lacks. It is always offline."""
+    services.check_addons(ClusterSettings().changed(values).addons)
     refused = [FLAGS[name].name for name, value in values.items() if value and name not in (*SETTINGS, "offline")]
     if control_planes not in (None, 1):
         refused.append("control-planes")
@@ -50,6 +50,14 @@ def start(name: str, nodes: int | None, values: Mapping[str, object], config: Pa
     outcome = f"is up again {took}, with its objects" if known else f"is up {took}"
     size = f"{simulation.count} simulated node{'s' * (simulation.count > 1)}"
     click.echo(f"The cluster {name!r} of {size} {'is already running' if is_unchanged else outcome}.", err=True)
+    _introduce(simulation, progress, with_demo=with_demo)
+
+
+def _introduce(simulation: Simulation, progress: Progress, *, with_demo: bool) -> None:
+    # It imports the client, which would delay the start of the services.
+    from lab.commands import demo
+
+    name = simulation.lab.name
     if with_demo:
         with progress.step("applying examples/web.yaml, waiting for its pods"):
             example = asyncio.run(demo.apply(services.admin_context(simulation)))

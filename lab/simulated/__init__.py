@@ -5,6 +5,7 @@ ports.py       its block of ports
 services.py    the identities and programs of its services
 processes.py   their start and end
 up.py          start and deletion
+readiness.py   the wait at the end of a start
 backup.py      backup and restore
 nodes/         the service that plays all nodes
 """

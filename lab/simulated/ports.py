@@ -11,6 +11,7 @@ from host.plan.common_flags import APISERVER_PORT, STORE_PEER_PORT, STORE_PORT
 from host.requirements import RequirementsMissing, used_ports
 from lab.simulated.state import ADDRESS, Simulation
 
+KUBE_API_PORT = 6445
 NODES_PORT = 10250
 CONTROLLERS_PORT = 10257
 SCHEDULER_PORT = 10259
@@ -18,7 +19,7 @@ _METRICS_PORTS = (6442, 2381, 10251, 10252)
 # In the order of a block. With grpcio, the apiserver also takes the port after its own.
 _USUAL = (
     *(APISERVER_PORT, APISERVER_PORT + 1, STORE_PORT, STORE_PEER_PORT),
-    *(SCHEDULER_PORT, CONTROLLERS_PORT, NODES_PORT, *_METRICS_PORTS),
+    *(SCHEDULER_PORT, CONTROLLERS_PORT, NODES_PORT, *_METRICS_PORTS, KUBE_API_PORT),
 )
 # Below the ports of NodePort Services, and the ones that the kernel gives to clients.
 _BLOCKS = range(20000, 30000, 20)

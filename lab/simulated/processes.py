@@ -17,11 +17,12 @@ STOP_GRACE_S = 5.0
 KILL_S = 10.0
 _SUPERVISOR = "host.services.supervisord"
 # In the order in which they stop: each needs the later ones for its last writes.
-_SERVICES = (("lab.simulated.nodes", "controllers", "scheduler"), ("apiserver",), ("store",))
+_SERVICES = (("addons.kube_api", "lab.simulated.nodes", "controllers", "scheduler"), ("apiserver",), ("store",))
 # Of each module, the argument that is in the cluster's directory.
 _ARGUMENTS = {
     _SUPERVISOR: "{}/supervisor.conf",
     "lab.simulated.nodes": "--lab={}",
+    "addons.kube_api": "--config={}/pki/kube-api.config",
     "controllers": "--certificates-dir={}/pki",
     "scheduler": "--socket={}/scheduler.sock",
     "apiserver": "--socket={}/apiserver.sock",

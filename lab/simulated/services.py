@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime
 
 from steersman.config import Context
-from steersman.rules.nodes.simulated import USER
+from steersman.rules.nodes.simulated import NO_CONTAINERS, USER
 
 from host import certificates
+from host.errors import ClusterError
 from host.plan import control_plane, identities
 from host.plan.common_flags import APISERVER_PORT, python
 from host.services.program import Program
@@ -16,9 +18,21 @@ from lab.simulated import ports
 from lab.simulated.state import ADDRESS, Simulation
 
 NODES = "nodes"
+# The only addon that needs no container.
+ADDON = "kube-api"
 # Has a /24 for each of `state.NODES_MAX` nodes.
 POD_NETWORK = "10.244.0.0/14"
-_IDENTITIES = ("store", "apiserver-store-client", "apiserver", "scheduler", "controllers", "admin")
+_IDENTITIES = ("store", "apiserver-store-client", "apiserver", "scheduler", "controllers", "admin", ADDON)
+# By addon, the command that does its work for the user of this machine.
+INSTEAD = {"backup": "steer backup", "dashboard": "steer dashboard"}
+
+
+def check_addons(names: Iterable[str]) -> None:
+    """Raise ClusterError if one of the addons needs real nodes."""
+    for name in names:
+        if name != ADDON:
+            remedy = f"{INSTEAD[name]} works without it" if name in INSTEAD else f"only {ADDON} can be enabled"
+            raise ClusterError(f"the addon {name} cannot be enabled: {NO_CONTAINERS}; {remedy}")
 
 
 def issue_certificates(simulation: Simulation, now: datetime) -> None:
@@ -51,8 +65,11 @@ def programs(simulation: Simulation) -> list[Program]:
         ports=ports.block(simulation.first_port),
         is_simulated=True,
     )
+    addons = (
+        [control_plane.kube_api(control, control.at(ports.KUBE_API_PORT))] if ADDON in control.settings.addons else []
+    )
     nodes = Program(NODES, python("lab.simulated.nodes", f"--lab={home}"))
     # The supervisor imports one service after the other. Meanwhile the earlier ones start on other cores.
-    ordered = enumerate((nodes, *control_plane.programs(control)), 1)
+    ordered = enumerate((nodes, *control_plane.programs(control), *addons), 1)
     # A simulation has no claim to outlive the user's other programs when memory is short.
     return [replace(each, oom_score_adj=0, priority=priority) for priority, each in ordered]

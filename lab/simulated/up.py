@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -13,19 +13,15 @@ from pathlib import Path
 import steersman
 from steersman import config as client_config
 from steersman._base import atomic_file, file_tree
-from steersman.client import connect
 
-from host.deadline import Deadline, wait_for
 from host.errors import ClusterError
 from host.plan.common_flags import APISERVER_PORT
 from host.progress import Progress
 from host.services import supervisor
-from host.services.readiness import CrashLoops
 from lab import state_file
 from lab.layout import ROOT_VARIABLE, Lab
-from lab.machines.readiness import POLL_S, START_DEADLINE_S, LabFailed, every_node_ready
 from lab.simulated import ports, processes, services, state
-from lab.simulated.state import ADDRESS, Simulation
+from lab.simulated.state import Simulation
 
 _LONG_AGO = datetime.fromtimestamp(0, UTC)
 
@@ -88,7 +84,10 @@ def select_context(simulation: Simulation, config: Path) -> None:
 def can_keep_running(wanted: Simulation) -> bool:
     """Return whether the cluster runs this build with the wanted settings."""
     known = state.read(wanted.lab)
-    is_current = known is not None and (known.settings, known.build) == (wanted.settings, steersman.__version__)
+    if known is None or known.build != steersman.__version__:
+        return False
+    # Addons start and stop beside the running services.
+    is_current = replace(known.settings, addons=wanted.settings.addons) == wanted.settings
     states = supervisor.Supervisor(wanted.control).states()
     return is_current and bool(states) and not any(each.is_failing for each in states)
 
@@ -111,41 +110,13 @@ def _apply(wanted: Simulation, since: datetime) -> None:
     state.write(wanted)
     services.issue_certificates(wanted, datetime.now(UTC))
     manager = supervisor.Supervisor(wanted.control)
-    manager.apply(services.programs(wanted), log_level=wanted.settings.log_level)
-    loops = CrashLoops(manager.states)
+    with ThreadPoolExecutor(1) as thread:
+        starting = thread.submit(manager.apply, services.programs(wanted), log_level=wanted.settings.log_level)
+        # The client takes a third of a second to import, so do that while the services start.
+        from lab.simulated import readiness
 
-    def failure(summary: str, names: list[str]) -> LabFailed:
-        lines = "".join(f"\n  {name}: {manager.last_words(name)[:300]}" for name in names)
-        return LabFailed(f"{summary}; see {wanted.control.logs}{lines}")
-
-    def check() -> None:
-        if failing := loops.find():
-            raise failure("a service failed again and again", failing)
-
-    deadline = Deadline(START_DEADLINE_S)
-    try:
-        asyncio.run(wait_for(_wait_until_ready(wanted, since), deadline, check))
-    except TimeoutError:
-        names = [each.name for each in services.programs(wanted)]
-        raise failure(f"the cluster is not ready within {deadline.waited_s:.0f} s", names) from None
-
-
-async def _wait_until_ready(simulation: Simulation, since: datetime) -> None:
-    block = ports.block(simulation.first_port)
-    for usual in (APISERVER_PORT, ports.SCHEDULER_PORT, ports.CONTROLLERS_PORT, ports.NODES_PORT):
-        while not await _is_listening(block[usual]):  # noqa: ASYNC110 (another process opens the port)
-            await asyncio.sleep(POLL_S)
-    async with connect(services.admin_context(simulation)) as api:
-        await every_node_ready(api, set(simulation.live_nodes), since)
-
-
-async def _is_listening(port: int) -> bool:
-    try:
-        _, writer = await asyncio.open_connection(ADDRESS, port)
-    except ConnectionError:
-        return False
-    writer.close()
-    return True
+        starting.result()
+    readiness.wait(wanted, since)
 
 
 def take_down(lab: Lab, config: Path) -> None:

@@ -31,7 +31,8 @@ MACHINE = Path("/etc/steersman")
 
 @click.group()
 @click.option(
-    "--endpoint", help="Client URL of a member.  [default: that of this machine or the simulated cluster, otherwise http://127.0.0.1:2379]"
+    "--endpoint",
+    help="Client URL of a member.  [default: that of this machine or the simulated cluster, otherwise http://127.0.0.1:2379]",
 )
 @click.option("--cacert", type=_FILE, help="CA of the member's certificate (PEM).")
 @click.option("--cert", type=_FILE, help="Client certificate (PEM).")

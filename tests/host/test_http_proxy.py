@@ -58,6 +58,7 @@ async def test_a_grpc_probe_ignores_the_proxy_of_the_environment(monkeypatch):
     assert with_proxy == without
 
 
+@pytest.mark.needs("restic")
 def test_restic_reaches_s3_through_the_proxy_in_the_secret(tmp_path):
     asked = []
 

@@ -31,6 +31,7 @@ def machine(root: Path, changed: Mapping[str, str]) -> Needs:
     return Needs({}, (), root / "data", root=root)
 
 
+@pytest.mark.needs("busybox-static", "catatonit", "containernetworking-plugins")
 def test_a_preflight_lists_all_failures_with_their_remedies(tmp_path: Path) -> None:
     raspberry = {
         "sys/fs/cgroup/cgroup.controllers": "cpuset cpu io pids",
@@ -48,6 +49,7 @@ def test_a_preflight_lists_all_failures_with_their_remedies(tmp_path: Path) -> N
     assert "which this machine does not have" in address
 
 
+@pytest.mark.needs("busybox-static", "catatonit", "containernetworking-plugins")
 def test_swap_is_a_warning_only_when_much_is_used(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert machine_checks.check_memory(machine(tmp_path, {})).line.startswith("✓")
     machine_checks.require(machine(tmp_path, {"proc/meminfo": "MemTotal: 1048576 kB\nSwapTotal: 2097152 kB"}))

@@ -68,7 +68,7 @@ def run(folder: Path, *words: str, environment: Mapping[str, str]) -> subprocess
 def test_a_service_runs_in_the_process_that_has_its_modules(tmp_path: Path, load: str) -> None:
     done = run(tmp_path, load, "COLOUR=red", environment={"COLOUR": "blue"})
     own, service = done.stdout.splitlines()
-    assert service == f"{own} {own} red 3 True"
+    assert service == f"{own} {own} red {min(os.nice(0) + 3, 19)} True"
     assert (done.returncode, done.stderr) == (1, "error: it has ended\n")
 
 

@@ -77,6 +77,7 @@ def test_containerd_is_told_what_the_machine_allows(lower: bool, text: str) -> N
     assert tomllib.loads(configuration)["grpc"]["address"] == str(node.containerd_socket)
 
 
+@pytest.mark.needs("crun")
 def test_containers_are_started_by_crun_unless_it_refuses_the_cgroups(tmp_path: Path) -> None:
     assert containerd.oci_runtime(has_own_cgroup_mounts=False, cgroups=tmp_path) == "crun"
 

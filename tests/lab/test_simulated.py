@@ -6,12 +6,16 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
+from contextlib import closing
+from http.client import HTTPSConnection
 
 import pytest
+import yaml
 from steersman import config
 
-from lab.simulated import processes
+from lab.simulated import ports, processes, state
 from tests.docs import programs
 from tests.e2e.cluster import EXAMPLE, REPOSITORY, STEER, is_ready
 from tests.support.clients import GRPCURL
@@ -131,6 +135,23 @@ def test_undo_brings_a_deleted_deployment_back(world):
     eventually_sync(lambda: not world.items("pods"))
     world.steer("undo", "deploy/web", "--yes")
     eventually_sync(lambda: len(world.pods()) == 3)
+
+
+@pytest.mark.slow
+def test_another_user_of_the_machine_reaches_the_addon_kube_api(world):
+    assert run(world, "addons enable kube-api").code == 0
+    assert world.run("users", "add", "ann", "--role=view", "-n", "default").code == 0
+    written = yaml.safe_load((world.folder / "ann.kubeconfig").read_text())
+    address = ports.address(state.read(world.lab), ports.KUBE_API_PORT)
+    assert written["clusters"][0]["cluster"]["server"] == f"https://{address}"
+    with closing(
+        HTTPSConnection(address, context=ssl.create_default_context(cafile=world.lab.pki / "ca.crt"))
+    ) as https:
+        headers = {"Authorization": f"Bearer {written['users'][0]['user']['token']}"}
+        https.request("GET", "/apis/apps/v1/namespaces/default/deployments/web", headers=headers)
+        assert https.getresponse().status == 200
+    assert run(world, "addons disable kube-api").code == 0
+    assert "addons.kube_api" not in processes.find(world.lab).values()
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from steer.flags.host_port import HostPort
 from steersman import errors
 from steersman.client import Api
 from steersman.config import Context
+from steersman.discovery.v1 import EndpointSlice
 from steersman.rules.services import kube_api
 
 HANDSHAKE_TIMEOUT_S = 10.0
@@ -32,10 +33,8 @@ async def find(api: Api, context: Context, authority: bytes, given: str) -> Host
     try:
         endpoints = await api.endpointslices.get(kube_api.SERVICE, namespace=kube_api.NAMESPACE)
     except errors.NotFound:
-        raise CommandError(
-            "the apiserver advertises no address to other machines, as in a simulated cluster; "
-            "steer kubeconfig without --for serves kubectl on this one"
-        ) from None
+        # A simulated cluster has it only with the addon.
+        endpoints = EndpointSlice()
     port = next((each.port for each in endpoints.ports if each.name == kube_api.PORT_NAME), 0)
     if not port:
         raise CommandError(f"kubectl on other machines needs the addon kube-api, which is off; run: {kube_api.REMEDY}")

@@ -230,7 +230,9 @@ async def _files(ctx: click.Context, api: Api, directory: Path, server: str) -> 
     port = next((port.port for each in slices for port in each.ports if port.name == kube_api.PORT_NAME), 0)
     found = addresses(context, server, port or kube_api.PORT)
     if not port:
-        print_note(f"note: the files for kubectl work once you have run {kube_api.REMEDY}")
+        # A simulated cluster has no endpoints, and the addon gets a port of its own there.
+        renewal = "" if slices else ", and then steer users renew"
+        print_note(f"note: the files for kubectl work once you have run {kube_api.REMEDY}{renewal}")
     if not server and found.apiservers[0].is_loopback:
         print_note(f"note: the files have the address {found.apiservers[0]}, which works only on this machine")
     return Files(directory, context.name.rpartition("@")[2], found, authority)

@@ -68,6 +68,7 @@ async def test_leases_and_leadership_do_not_notice_a_jump(tmp_path: Path) -> Non
         await cluster.close()
 
 
+@pytest.mark.needs("libfaketime")
 async def test_the_wall_clock_of_a_member_can_be_set(tmp_path: Path) -> None:
     """The clock changes of this suite do reach the stores: their logs show them."""
     cluster = TestCluster(tmp_path, "a", ("--log-format", "json"))
