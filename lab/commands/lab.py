@@ -328,7 +328,7 @@ def _chosen(driver: Driver, machines: tuple[str, ...]) -> list[str]:
 @_machines
 @click.pass_context
 def stop(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
-    """Shut machines down, or all. Their disks stay."""
+    """Shut down the named machines, or all machines. Their disks are kept."""
     from host.progress import Progress
 
     with explained():
@@ -345,7 +345,7 @@ def stop(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
 @_machines
 @click.pass_context
 def start(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
-    """Start machines that are off, or all, and wait until they are ready."""
+    """Start the named machines, or all that are off, and wait until they are ready."""
     with explained():
         driver = _driver(ctx, lab)
         for remark in driver.start(_chosen(driver, machines)):
@@ -357,7 +357,7 @@ def start(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
 @_machines
 @click.pass_context
 def cut(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
-    """Cut the power of machines, or of all. steer lab start switches them on again."""
+    """Cut the power of the named machines, or of all machines. steer lab start switches them on again."""
     with explained():
         driver = _driver(ctx, lab)
         chosen = _chosen(driver, machines)
@@ -370,7 +370,7 @@ def cut(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
 @_machines
 @click.pass_context
 def pause(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
-    """Freeze virtual machines, or all. They keep their memory, and steer lab resume lets them run on."""
+    """Freeze the named virtual machines, or all of them. They keep their memory until steer lab resume."""
     with explained():
         driver = _driver(ctx, lab)
         driver.pause(_chosen(driver, machines))
@@ -381,7 +381,7 @@ def pause(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
 @_machines
 @click.pass_context
 def resume(ctx: click.Context, lab: str, machines: tuple[str, ...]) -> None:
-    """Let paused machines run on, or all, with the current time."""
+    """Resume the named machines, or all paused ones, and set their clocks."""
     with explained():
         driver = _driver(ctx, lab)
         driver.resume(_chosen(driver, machines))
@@ -427,7 +427,7 @@ def heal(ctx: click.Context, lab: str) -> None:
 @click.argument("host", default="")
 @click.pass_context
 def add_node(ctx: click.Context, lab: str, host: str) -> None:
-    """Add a node, and wait until it is ready. The lab's file follows."""
+    """Add a node, and wait until it is ready. The lab's file is updated."""
     with explained():
         driver = _driver(ctx, lab)
         name = driver.add_node(host)
@@ -441,7 +441,7 @@ def add_node(ctx: click.Context, lab: str, host: str) -> None:
 @click.option("--force", is_flag=True, help="Do not move its pods first.")
 @click.pass_context
 def remove_node(ctx: click.Context, lab: str, machine: str, force: bool) -> None:
-    """Move the pods of a node away, and delete it. The lab's file follows."""
+    """Move the pods of a node away, and delete it. The lab's file is updated."""
     from host.progress import Progress
     from lab.drivers.driver import check_machine
 
