@@ -23,7 +23,8 @@ def security_labels(level: str) -> dict[str, str]:
 def quota(namespace: str, hard: Mapping[str, str]) -> ResourceQuota:
     """Return a quota."""
     made = ResourceQuota(metadata=ObjectMeta(name=NAME, namespace=namespace))
-    made.spec.hard.update(hard)
+    for name, amount in hard.items():
+        made.spec.hard[name] = amount
     return made
 
 
