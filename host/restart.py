@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from dataclasses import replace
 
 import steersman
@@ -61,8 +62,9 @@ def restart(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner)
     """
     chosen = runner.run(_with_changed_settings(chosen))
     with node_lease.renewed(chosen.client("nodeagent"), chosen.name):
-        _restart_services(chosen, progress, runner)
-        startup.wait_for_node(chosen, progress, runner)
+        since_s = _restart_services(chosen, progress, runner)
+        # An agent that was killed has left its last report, which says nothing about the new one.
+        startup.wait_for_node(chosen, progress, runner, since_s)
     if chosen.is_control_plane:
         runner.run(addons.update(chosen))
     if pods := runner.run(addons.running_on(chosen)):
@@ -71,7 +73,9 @@ def restart(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner)
     settings.write(replace(chosen, version=steersman.__version__))
 
 
-def _restart_services(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> None:
+def _restart_services(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> int:
+    """Restart the services, and return the Unix time before the node agent's restart."""
+    since_s = int(time.time())
     # Services whose command line has changed are restarted here.
     restarted = startup.start(chosen, progress, runner)
     services = startup.service_manager(chosen)
@@ -79,9 +83,12 @@ def _restart_services(chosen: MachineSettings, progress: Progress, runner: async
     for name in ORDER:
         if name not in known or name in restarted:
             continue
+        if name == "nodeagent":
+            since_s = int(time.time())
         with progress.step(f"restarting {name}"):
             services.restart(name)
             if name == "store":
                 StoreMembers([chosen.address], PKI).wait()
             elif name == "apiserver":
                 runner.run(startup.wait_for_apiserver(chosen, services))
+    return since_s

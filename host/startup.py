@@ -118,14 +118,14 @@ def start_services(chosen: MachineSettings, progress: Progress) -> list[str]:
     return changed
 
 
-def wait_for_node(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner) -> None:
-    """Wait until the node of this computer is ready.
+def wait_for_node(chosen: MachineSettings, progress: Progress, runner: asyncio.Runner, since_s: int = 0) -> None:
+    """Wait until the node of this computer is ready, by a report that is not older than the Unix time `since_s`.
 
     Raises:
         StartFailed: it did not become ready in time.
     """
     with progress.step(f"waiting for the node {chosen.name}"):
-        runner.run(_wait_for_node(chosen, service_manager(chosen)))
+        runner.run(_wait_for_node(chosen, service_manager(chosen), since_s))
         if chosen.is_control_plane:
             runner.run(_label_control_plane(chosen))
             if chosen.cluster.etcd:
@@ -172,12 +172,12 @@ async def wait_for_apiserver(chosen: MachineSettings, services: ServiceManager) 
         raise StartFailed(_failure(what, services)) from error
 
 
-async def _wait_for_node(chosen: MachineSettings, services: ServiceManager) -> None:
+async def _wait_for_node(chosen: MachineSettings, services: ServiceManager, since_s: int) -> None:
     reason = f"no apiserver answers at {chosen.servers}"
 
     def is_ready(node: Node | None) -> bool:
         nonlocal reason
-        reason = readiness.why_not_ready(node)
+        reason = readiness.why_not_ready(node, since_s)
         return not reason
 
     deadline = Deadline(START_DEADLINE_S)

@@ -48,10 +48,10 @@ class CrashLoops:
         return found
 
 
-def why_not_ready(node: Node | None) -> str:
-    """Return the message of a node's condition Ready; empty if the node is ready."""
+def why_not_ready(node: Node | None, since_s: int = 0) -> str:
+    """Return the message of a node's condition Ready; empty if the node was reported ready since a Unix time."""
     ready = condition(node, "Ready") if node is not None else None
-    if ready is None:
+    if ready is None or ready.last_heartbeat_time.seconds < since_s:
         return "its node agent has not reported yet"
     return "" if ready.status == "True" else str(ready.message or ready.reason or f"Ready is {ready.status}")
 

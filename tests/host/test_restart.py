@@ -29,14 +29,17 @@ main(["restart"])
 
 
 def test_a_node_whose_agent_cannot_report_its_stop_does_not_count_as_lost(tmp_path):
+    heartbeat = 'jsonpath={.status.conditions[?(@.type=="Ready")].lastHeartbeatTime}'
     with computers(tmp_path, "a", "b") as (a, b):
         _, token = tokens(a.steer("init"))
         b.steer("join", a.address, token)
         status = '{.status.conditions[?(@.type=="Ready")].status}{"\\n"}'
         watch = a.start("steer", "get", "node", "b", "--watch", "-o", f"jsonpath={status}")
         assert watch.stdout.readline() == "True\n"
+        before = a.steer("get", "node", "b", "-o", heartbeat)
         done = b.run(sys.executable, "-c", SLOW_RESTART)
         assert done.code == 0, done.err
+        assert a.steer("get", "node", "b", "-o", heartbeat) > before, "the new agent has reported"
         assert ready_nodes(a) == {"a", "b"}
         a.cut_power()
         assert "Unknown" not in watch.communicate(timeout=60)[0]
