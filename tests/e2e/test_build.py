@@ -149,6 +149,13 @@ def test_a_watch_serves_each_change_with_logs_and_survives_a_failed_build(projec
     assert all(len(project.images_on(node)) >= 2 for node in project.lab.lab.nodes)
 
 
+def test_the_files_of_a_person_do_not_get_into_an_image(project):
+    for name in ("ann.config", "ann.kubeconfig"):
+        project.write(name, "token: secret")
+    done = project.run("build", *BASE)
+    assert done.code == 1 and "token of a person" in done.err
+
+
 @pytest.mark.long
 def test_a_watch_removes_its_older_images(project):
     project.write("index.html", "0\n")

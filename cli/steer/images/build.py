@@ -29,6 +29,11 @@ _BUILT_IN_NAME = re.compile(
     rf"^\s*(?:FROM|ARG|COPY)\s.*?({re.escape(BUILT_IN)}[\w./:-]+)", re.MULTILINE | re.IGNORECASE
 )
 
+# A line of requirements.txt that names other files, which may have changed: -r base.txt, ./lib, a.whl.
+_LOCAL_REQUIREMENT = re.compile(
+    rb"(?m)^[ \t]*(-[rcef]|--(requirement|constraint|editable|find-links)|[\w.~-]*/|\.)|file:|\.whl|\.tar"
+)
+
 
 @dataclass(frozen=True)
 class Recipe:
@@ -111,6 +116,7 @@ class Build:
         files = directory.list_files(recipe.directory, recipe.ignore_file)
         if not files:
             raise CommandError(f"{recipe.directory} is empty, or {recipe.ignore_file.name} ignores all of its files")
+        directory.refuse_credentials(files)
         base = await self._find_base(recipe.base)
         entries = {posixpath.join(recipe.target, name): path for name, path in files.items()}
         layers = [await asyncio.to_thread(archives.write_layer, entries, temporary / "files.tar")]
@@ -127,7 +133,7 @@ class Build:
             return None
         content = file.read_bytes()
         packages = self._scratch / "requirements"
-        if self._requirements is None or self._requirements[0] != content:
+        if self._requirements is None or self._requirements[0] != content or _LOCAL_REQUIREMENT.search(content):
             self._requirements = None
             file_tree.remove(packages)
             packages.mkdir()

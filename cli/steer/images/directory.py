@@ -6,7 +6,7 @@ import asyncio
 import os
 import stat
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -17,7 +17,7 @@ from steer.images.ignore_rules import IgnoreRules
 
 IGNORE_FILE = ".dockerignore"
 # Files that git, Python and editors write by themselves. They come first, so `!` can include them again.
-IGNORED = (".git", ".venv", ".*_cache", "**/__pycache__", "**/.*.sw[a-p]", "**/*~", "**/.#*", "**/#*#")
+IGNORED = (".git", ".venv", ".*_cache", "**/__pycache__", "**/*.egg-info", "**/.*.sw[a-p]", "**/*~", "**/.#*", "**/#*#")
 # Polling works on every system and file system, and has no limit of watches. A large tree is polled less often.
 POLL_S = 0.1
 PAUSE_PER_SCAN = 4
@@ -40,6 +40,16 @@ def list_files(top: Path, ignore_file: Path | None = None) -> dict[str, Path]:
         return list_tree(top, ignore_rules.parse([*IGNORED, *lines]))
     except ValueError as error:
         raise CommandError(f"{ignore_file}: {error}") from error
+
+
+def refuse_credentials(files: Mapping[str, Path]) -> None:
+    """Raise CommandError for the files of a person. `steer users add` writes them into the current directory."""
+    for name, path in files.items():
+        if path.suffix == ".kubeconfig" and f"{name.removesuffix(path.suffix)}.config" in files:
+            raise CommandError(
+                f"{path} and {path.stem}.config have the token of a person, which anyone with the image could read; "
+                f"move them, or list them in {IGNORE_FILE}"
+            )
 
 
 def list_tree(top: Path, rules: IgnoreRules) -> dict[str, Path]:

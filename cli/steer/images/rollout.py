@@ -111,6 +111,8 @@ def _deployment(name: str, image: ImageName) -> Deployment:
     made = Deployment(metadata={"name": name, "labels": labels | _CREATOR})
     # Without a probe, even a program that fails at once is ready for a moment.
     made.spec.min_ready_seconds = 2
+    # Each revision keeps its image on the nodes.
+    made.spec.revision_history_limit = 2
     made.spec.selector.match_labels.update(labels)
     made.spec.template.metadata.labels.update(labels)
     made.spec.template.spec.termination_grace_period_seconds = GRACE_S

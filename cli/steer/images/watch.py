@@ -87,12 +87,20 @@ async def watch(
 
 async def _remove_old_images(api: Api, build: Build, images: list[ImageName]) -> None:
     if len(images) > IMAGES_KEPT:
-        pods = await api.pods.list()
-        used = {each.image for pod in pods for each in (*pod.spec.init_containers, *pod.spec.containers)}
+        used = await _used_images(api)
         for image in images[:-IMAGES_KEPT]:
             if str(image) not in used:
                 await build.nodes.delete(str(image))
                 images.remove(image)
+
+
+async def _used_images(api: Api) -> set[str]:
+    """Return the images of pods and workloads, including the revisions that a Deployment can go back to."""
+    specs = [pod.spec for pod in await api.pods.list()]
+    specs += [each.spec.job_template.spec.template.spec for each in await api.cronjobs.list()]
+    for client in (api.deployments, api.replicasets, api.statefulsets, api.daemonsets, api.jobs):
+        specs += [each.spec.template.spec for each in await client.list()]
+    return {each.image for spec in specs for each in (*spec.init_containers, *spec.containers)}
 
 
 class _LogFollower:
