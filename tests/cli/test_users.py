@@ -138,7 +138,9 @@ def test_finalizers_keep_no_role_in_force_and_fail_the_removal(steer, refusal, n
 def test_a_removal_names_the_accounts_whose_tokens_the_person_could_keep(steer, cluster, namespace):
     steer(f"users add lea --role admin -n {namespace}")
     steer(f"create rolebinding spare -n {namespace} --clusterrole edit --serviceaccount {namespace}:spare")
-    assert "which have roles: spare" in cluster.run("users", "remove", "lea").err
+    assert "which have roles: spare" in cluster.run("users", "renew", "lea", "--directory", "new").err
+    steer(f"create rolebinding all -n default --clusterrole edit --group system:serviceaccounts:{namespace}")
+    assert "which have roles: all" in cluster.run("users", "remove", "lea").err
 
 
 def test_people_cannot_remove_themselves(steer):

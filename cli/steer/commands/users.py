@@ -150,9 +150,11 @@ def renew(ctx: click.Context, names: tuple[str, ...], lifetime_s: int, directory
 
     async def work(api: Api) -> int:
         files = await _files(ctx, api, directory, server)
-        bound = accounts.by_person(await executor.read_bindings(api))
+        bindings = await executor.read_bindings(api)
+        bound = accounts.by_person(bindings)
         failures = ErrorCollector()
         for name in names:
+            _warn_of_other_tokens(name, bound.get(name, ()), bindings)
             with failures.collect():
                 await executor.renew(api, name, lifetime_s, files, bound.get(name, ()))
                 _report(f"{name} renewed", files, name, lifetime_s)
@@ -207,10 +209,10 @@ def remove(ctx: click.Context, names: tuple[str, ...]) -> None:
         bound = accounts.by_person(bindings)
         failures = ErrorCollector()
         for name in names:
+            _warn_of_other_tokens(name, bound.get(name, ()), bindings)
             with failures.collect():
                 await executor.remove(api, name, bound.get(name, ()))
                 printers.write(f"{name} removed")
-                _warn_of_other_tokens(name, bound.get(name, ()), bindings)
         return failures.code
 
     raise SystemExit(session.run(ctx, None, work))
@@ -248,7 +250,7 @@ def _warn_of_other_tokens(name: str, own: Sequence[Binding], bindings: Sequence[
 
     for namespace in sorted({each.metadata.namespace for each in own if each.role_ref.name != "view"}):
         if not namespace:
-            print_note(f"warning: {name} had a role in the whole cluster, and may have created other credentials")
+            print_note(f"warning: {name} may have created other credentials with a role in the whole cluster")
         elif reachable := accounts.accounts_with_roles(bindings, namespace):
             print_note(
                 f"warning: {name} may have tokens of these service accounts in {namespace}, which have roles: "

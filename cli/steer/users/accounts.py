@@ -74,7 +74,15 @@ def accounts_with_roles(bindings: Iterable[Binding], namespace: str) -> list[str
                 found.add(subject.name)
             elif subject.kind == "User" and subject.name.startswith(prefix):
                 found.add(subject.name.removeprefix(prefix))
+            elif subject.kind == "Group" and _has_all_accounts(subject.name, each, namespace):
+                found.add(f"all, as {subject.name}")
     return sorted(found)
+
+
+def _has_all_accounts(group: str, of: Binding, namespace: str) -> bool:
+    # The cluster's own bindings of everybody give only discovery.
+    is_everybody = group in ("system:serviceaccounts", "system:authenticated") and of.metadata.namespace == namespace
+    return is_everybody or group == f"system:serviceaccounts:{namespace}"
 
 
 def describe_role(of: Binding) -> str:
