@@ -75,6 +75,16 @@ async def test_every_page_is_in_the_menu_and_can_be_filtered(site: Site, page: P
     await expect(page.get_by_role("link", name="n2")).to_be_visible()
 
 
+async def test_a_new_manifest_survives_changes_of_the_namespace(site: Site, page: Page) -> None:
+    await page.goto(f"http://127.0.0.1:{site.port}/#/create/configmaps")
+    await expect(page.get_by_label("Manifests")).not_to_be_empty()
+    await page.get_by_label("Manifests").fill("draft")
+    for namespace in ("shop", ""):
+        await page.get_by_label("Namespace").select_option(value=namespace)
+        await expect(page.get_by_label("Namespace")).to_have_value(namespace)
+    await expect(page.get_by_label("Manifests")).to_have_value("draft")
+
+
 async def test_the_menu_spells_plurals(page: Page) -> None:
     await page.get_by_text("All others").click()
     for name in ("Endpoints", "Ingresses", "NetworkPolicies"):

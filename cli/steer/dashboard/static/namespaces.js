@@ -33,10 +33,10 @@ export class Namespaces {
   async choose(name) {
     if (name === OTHER) {
       const input = h("input", { type: "text", autofocus: true, required: true, autocomplete: "off", "aria-label": "Name of the namespace" });
-      name = await ask("Other namespace", input, "Show") ? input.value.trim() : this.current;
+      name = await ask("Other namespace", input, "Show") && input.value.trim() || this.current;
       if (name) localStorage.namespaces = JSON.stringify([...new Set([...JSON.parse(localStorage.namespaces ?? "[]"), name])]);
     }
-    this.current = localStorage.namespace = name || this.current;
+    this.current = localStorage.namespace = name;
     this.draw(this.cluster);
     this.onChange();
   }

@@ -5,6 +5,8 @@ import { addressOf, problem } from "../format.js";
 
 export function create({ connection, namespace }, resource) {
   const text = h("textarea", { class: "output", spellcheck: "false", "aria-label": "Manifests" });
+  // The page is drawn again when the user chooses another namespace.
+  text.value = document.querySelector("textarea[aria-label=Manifests]")?.value ?? "";
   const result = h("div");
   const send = async () => {
     button.disabled = true;
