@@ -48,7 +48,8 @@ async def run_setups(manager: M, setups: Iterable[Setup[M]], arguments: argparse
     for setup in setups:
         given = {name: getattr(arguments, _DESTINATION + name, None) for name in _defaults(setup)}
         result: object = setup(manager, **{name: value for name, value in given.items() if value is not None})
-        if inspect.isawaitable(result):
+        # Not any awaitable: a plain function may return a task that it has started.
+        if inspect.iscoroutine(result):
             await result
         elif inspect.isgenerator(result) or inspect.isasyncgen(result):
             raise TypeError(f"the set-up {result.__name__} must not yield; manager.background() runs lasting work")
