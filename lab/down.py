@@ -28,6 +28,14 @@ def has_anything(name: str) -> bool:
     return _is_simulated(own) or state_file.has_remains(Lab(name))
 
 
+def refuse_cluster_of_sudo_user(name: str) -> None:
+    """Raise ClusterError if the user who ran sudo has a simulated cluster with a name."""
+    user = os.environ.get("SUDO_USER", "")
+    # pathlib raises an error for a user without a home directory.
+    if user and os.access(os.path.expanduser(f"~{user}/.steer/lab/{name}/{state.FILE}"), os.F_OK):  # noqa: PTH111
+        raise ClusterError(f"the cluster {name!r} is a simulated one of the user {user}; run the command without sudo")
+
+
 def _is_simulated(lab: Lab) -> bool:
     # Its processes outlive the removal of its directory.
     return state.exists(lab) or processes.is_supervised(lab)

@@ -69,7 +69,7 @@ class Simulation:
 
 def locate(name: str) -> Lab:
     """Return the place of this user's simulated cluster with a name. Raises LayoutError."""
-    return Lab(name, base=(base_directory() if os.geteuid() == 0 else base_of_user()).resolve())
+    return Lab(name, base=(base_directory() if os.geteuid() == 0 else base_of_user()).absolute())
 
 
 def exists(lab: Lab) -> bool:

@@ -6,7 +6,7 @@ import click
 
 from host.commands.admin import config_path
 from host.commands.errors import explained
-from lab.down import delete, has_anything
+from lab.down import delete, has_anything, refuse_cluster_of_sudo_user
 from lab.layout import DEFAULT_NAME
 from operations.choice import Effect, Kind, NoSuchCluster
 from operations.commands.options import name_option
@@ -30,4 +30,5 @@ def down(ctx: click.Context, name: str | None) -> None:
         if has_anything(name):
             delete(name, config_path(ctx))
         else:
+            refuse_cluster_of_sudo_user(name)
             click.echo(f"The cluster {name!r} does not exist.")

@@ -42,7 +42,7 @@ def store(
     context: click.Context, endpoint: str | None, cacert: Path | None, cert: Path | None, key: Path | None
 ) -> None:
     """Back up and restore the store; show the history of a key; list and change the members."""
-    known = None if endpoint else _member_of_machine() or _member_of_simulation(context)
+    known = None if endpoint else _member_of_simulation(context) or _member_of_machine()
     context.obj = known or (endpoint or LOCAL, cacert, cert, key)
 
 
