@@ -78,6 +78,8 @@ inside 'sh tools/unprivileged_test.sh'
 # In one mount namespace, as on a machine: the names of network namespaces are mounts.
 say "./dev up, ./dev down"
 inside './dev up --offline
+# Simulated nodes would refuse this.
+build/venv/bin/steer exec deploy/web -- true
 ./dev down
 left=$(grep -als -e "[h]ost.services.supervisord" -e "bin/[c]ontainerd" /proc/[0-9]*/cmdline || true)
 [ -z "$left$(ip netns list)" ] || { echo "down has left processes or namespaces behind: $left" >&2; exit 1; }'

@@ -8,7 +8,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 from dataclasses import dataclass
 
@@ -22,6 +21,7 @@ from steersman.messages import descriptors
 
 from tests.support.cli.cluster import Cluster
 from tests.support.clients import grpcurl_directory
+from tests.support.prerequisites import need
 
 CUSTOM = "example.com.v1.Parcels"
 TIME = "2026-01-01T00:00:00Z"
@@ -73,8 +73,7 @@ def send_like_grpcurl(cluster, line):
 
 
 def run_in_shell(_cluster, line):
-    if shutil.which("go") is None:
-        pytest.skip("needs Go to build grpcurl")
+    need("go")
     variables = {**os.environ, "PATH": f"{asyncio.run(grpcurl_directory())}:{os.environ['PATH']}"}
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen(["sh"], env=variables, text=True, **pipes) as shell:

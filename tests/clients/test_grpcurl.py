@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import shutil
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
@@ -20,7 +19,7 @@ Json = dict[str, Any]
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.skipif(shutil.which("go") is None, reason="needs Go to build grpcurl"),
+    pytest.mark.needs("go"),
 ]
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 from pathlib import Path
 
 import pytest
@@ -16,7 +15,7 @@ CACHE = Path(__file__).parents[2] / "build" / H2SPEC.rpartition("/")[2]
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.skipif(shutil.which("go") is None, reason="needs Go to build h2spec"),
+    pytest.mark.needs("go"),
 ]
 
 

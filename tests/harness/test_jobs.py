@@ -40,6 +40,7 @@ def test_a_test_without_a_job_fails_the_quick_tests(tmp_path):
 def test_a_resumed_job_leaves_out_the_tests_that_passed_with_the_same_code(tmp_path):
     (tmp_path / "build" / "broken").mkdir(parents=True)
     assert "1 failed, 1 passed" in run(tmp_path, SOURCE)[1]
+    assert "1 failed" in run(tmp_path, SOURCE, "-k", "unsteady")[1]
     (tmp_path / "build" / "broken").rmdir()
     assert "1 passed, 2 deselected" in run(tmp_path, SOURCE, "--resume")[1]
     assert run(tmp_path, SOURCE, "--resume")[0] == 0

@@ -5,6 +5,8 @@ import pytest
 from tests.jobs.record import RUN, Record, state_of
 from tests.jobs.table import BY_NAME, job_of
 
+FILTERS = ("keyword", "markexpr", "lf", "deselect", "ignore", "ignore_glob")
+
 
 def pytest_addoption(parser):
     parser.addoption("--job", choices=list(BY_NAME), help="run the tests of a job of tests/jobs/table.py")
@@ -21,12 +23,15 @@ class JobRun:
         self.job = BY_NAME[config.option.job]
         self.record = Record(config.rootpath, state_of(config.rootpath), self.job.name)
         self.is_recorder = not hasattr(config, "workerinput") and not config.option.collectonly
-        self.is_whole = config.args_source != pytest.Config.ArgsSource.ARGS and not config.option.keyword
+        if config.option.markexpr == "not long":
+            # The default of pyproject.toml.
+            config.option.markexpr = ""
+        is_filtered = any(config.getoption(name, None) for name in FILTERS)
+        self.is_whole = config.args_source != pytest.Config.ArgsSource.ARGS and not is_filtered
         self.outcomes = {}
-        config.option.markexpr = ""
         if config.args_source != pytest.Config.ArgsSource.ARGS:
             config.args = [str(config.rootpath / each) for each in self.job.roots]
-        if self.is_recorder:
+        if self.is_recorder and self.is_whole:
             if not config.option.resume:
                 self.record.path.unlink(missing_ok=True)
             self.record.add(RUN, "incomplete")

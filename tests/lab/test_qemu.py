@@ -2,7 +2,6 @@
 
 import base64
 import io
-import shutil
 import subprocess
 import sys
 import tarfile
@@ -102,7 +101,8 @@ def test_a_missing_image_is_named_and_leaves_nothing(tmp_path):
     assert not [*tmp_path.iterdir()]
 
 
-@pytest.mark.skipif(not shutil.which("qemu-img"), reason="needs qemu-utils, which ./dev test-machines installs")
+@pytest.mark.long
+@pytest.mark.needs("qemu-utils")
 def test_images_that_cannot_boot_or_refer_to_other_files_are_refused(tmp_path):
     (tmp_path / "a.img.xz").write_bytes(bytes(4096))
     run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", tmp_path / "a.img.xz", tmp_path / "overlay.img")

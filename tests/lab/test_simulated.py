@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import ssl
@@ -64,7 +63,7 @@ def test_the_commands_and_the_program_of_the_readme_run(world, tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(shutil.which("go") is None, reason="needs Go to build grpcurl")
+@pytest.mark.needs("go")
 def test_the_grpcurl_call_of_the_readme_lists_the_pods(world):
     subprocess.run(["go", "install", GRPCURL], env={**os.environ, "GOBIN": str(world.folder)}, check=True)
     [line] = re.findall(r"^eval .*grpcurl.*", FIRST_SCREEN, re.M)

@@ -1,7 +1,7 @@
 """Public manifests: every object of a served kind survives encoding and is valid, with a few exceptions.
 
 STEERSMAN_MANIFESTS names folders (separated by ':'), each a checkout of a public collection such as
-kubernetes/examples; without it there is nothing to do. `tests/sdk/manifests/refused.txt` lists the refused ones.
+kubernetes/examples; the default is our own examples/. `tests/sdk/manifests/refused.txt` lists the refused ones.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from tests.sdk.manifests import FOLDER
 from tests.sdk.manifests.loss import lost, way_and_back
 
 PLACES = [Path(place) for place in os.environ.get("STEERSMAN_MANIFESTS", "").split(os.pathsep) if place]
+PLACES = PLACES or [Path(__file__).parents[3] / "examples"]
 
 pytestmark = pytest.mark.long
 
@@ -70,7 +71,6 @@ def problems(path: Path) -> Iterator[str]:
         yield f"not YAML: {error.reason}"
 
 
-@pytest.mark.skipif(not PLACES, reason="STEERSMAN_MANIFESTS names no folder")
 @pytest.mark.parametrize("place", PLACES, ids=lambda place: place.name)
 def test_manifests_of_public_projects_are_accepted(place: Path) -> None:
     known = expected()
