@@ -22,7 +22,7 @@ def find_missing() -> str:
         remedy = f"sudo is not enough: {_IN_CONTAINER}" if _missing_capabilities("CapBnd") else "try sudo"
         return f"root rights, for network namespaces and containers; {remedy}"
     if missing := _missing_capabilities("CapEff"):
-        return f"{' and '.join(missing)}, which root lacks here, as in a container without privileges; {_IN_CONTAINER}"
+        return f"{' and '.join(missing)}, as root does in a container without privileges; {_IN_CONTAINER}"
     if refusal := _try_namespaces():
         return f"permission to create namespaces ({refusal}), which seccomp or AppArmor may deny; {_IN_CONTAINER}"
     cgroups = Path("/sys/fs/cgroup")

@@ -38,7 +38,7 @@ def test_durations(text: str, seconds: float) -> None:
         (["--nodeport-addresses", "here"], "--nodeport-addresses"),
         (["--iptables-sync-period", "soon"], "is not a duration"),
         (["--bind-address", "0.0.0.0:10256"], "is not a loopback address"),
-        (["--config", "/nowhere", "--metrics-address", ""], "/nowhere"),
+        pytest.param(["--config", "/nowhere", "--metrics-address", ""], "/nowhere", marks=pytest.mark.root),
     ],
 )
 def test_invalid_flags_are_rejected(arguments: list[str], words: str) -> None:

@@ -26,6 +26,7 @@ from tests.support import grpc_traffic
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
 from tests.support.identity import create_identity
+from tests.support.prerequisites import need
 
 
 def own_address() -> str:
@@ -140,6 +141,7 @@ class World:
 
 @pytest.fixture
 async def world(tmp_path: Path) -> AsyncIterator[World]:
+    need("nginx-light", "libnginx-mod-http-lua", "lua-cjson")
     own_address()
     async with control_plane("controllers") as plane, AsyncExitStack() as stack:
         tls = create_identity(tmp_path, "localhost")
