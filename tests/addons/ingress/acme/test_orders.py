@@ -27,6 +27,7 @@ from addons.ingress.nginx_config import EngineSettings
 from tests.support.acme_server import AcmeServer, acme_server, distant, scripted_server
 from tests.support.eventually import eventually
 from tests.support.free_port import free_port
+from tests.support.prerequisites import need
 
 HOST = "shop.example.com"
 
@@ -77,6 +78,7 @@ class World:
 
 @pytest.fixture
 async def world(tmp_path: Path) -> AsyncIterator[World]:
+    need("nginx-light", "libnginx-mod-http-lua", "lua-cjson")
     http, https = free_port(), free_port()
     async with control_plane("controllers") as plane, acme_server(tmp_path, http) as server:
         settings = bootstrap.IngressSettings(
