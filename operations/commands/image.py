@@ -13,7 +13,7 @@ import click
 from steer import session
 from steer.errors import CommandError
 from steer.images.image import split_name
-from steer.images.node_images import Delivery, NodeImages
+from steer.images.node_images import Delivery, NodeImages, list_nodes
 from steersman._base import file_tree
 from steersman.config import ConfigError
 
@@ -89,6 +89,8 @@ def _load_into_lab(lab: Lab, source: str) -> tuple[list[str], Delivery]:
 
 
 def _load_through_api(ctx: click.Context, source: str) -> tuple[list[str], Delivery]:
+    # Fail before a long export.
+    session.run(ctx, None, list_nodes)
     with _archive(source, None, Progress()) as archive:
         try:
             names = archives.image_names(archive, datetime.now().astimezone().date())

@@ -82,6 +82,7 @@ def test_the_grpcurl_call_of_the_readme_lists_the_pods(world):
         ("node shell n1", 1),
         ("addons enable ingress", 1),
         ("image load any", 1),
+        ("build --base any", 1),
     ],
 )
 def test_commands_say_that_no_container_runs(world, line, code):

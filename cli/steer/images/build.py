@@ -19,7 +19,7 @@ from steer.errors import CommandError
 from steer.images import archives, directory, ignore_rules, python_base
 from steer.images.builders import Builder, find_builder, run_program
 from steer.images.image import BUILT_IN, Image, ImageName, Layer
-from steer.images.node_images import Delivery, NodeImages
+from steer.images.node_images import Delivery, NodeImages, list_nodes
 from steer.output.progress import ProgressLine
 from steer.output.results import print_note
 from steer.why.facts import join_names
@@ -74,6 +74,7 @@ class Build:
     def __init__(self, api: Api, recipe: Recipe, scratch: Path) -> None:
         self.recipe = recipe
         self.nodes = NodeImages(api, scratch)
+        self._api = api
         self._scratch = scratch
         self._bases: dict[str, Image] = {}
         self._builder: Builder | None = None
@@ -82,7 +83,7 @@ class Build:
 
     async def run(self, name: ImageName) -> tuple[ImageName, Delivery]:
         """Build and load the image; return its name with the content tag. At least one node has it then."""
-        await self.nodes.list_nodes()
+        await list_nodes(self._api)
         progress = ProgressLine()
         with file_tree.temporary_directory(parent=self._scratch) as temporary:
             if self.recipe.dockerfile is None:

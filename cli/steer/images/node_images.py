@@ -48,6 +48,17 @@ def _list_failures(heading: str, failures: dict[str, str]) -> str:
     return "\n".join([f"{heading}:", *(f"  {node}: {reason}" for node, reason in sorted(failures.items()))])
 
 
+async def list_nodes(api: Api) -> list[Node]:
+    """Return all nodes. Raises CommandError if none can take an image."""
+    nodes = await api.nodes.list()
+    if nodes and all(map(simulated.is_simulated, nodes)):
+        remedy = "run the program on this machine, or start real nodes with steer up"
+        raise CommandError(f"no node takes an image: {simulated.NO_CONTAINERS}; {remedy}")
+    if not any(map(is_ready, nodes)):
+        raise CommandError("no node is ready; see steer get nodes")
+    return nodes
+
+
 class NodeImages:
     """Reads and writes images. Layers that one node has and another needs pass through `scratch`."""
 
@@ -57,21 +68,11 @@ class NodeImages:
         self._downloads: dict[str, Path] = {}
         self._downloading = asyncio.Lock()
 
-    async def list_nodes(self) -> list[Node]:
-        """Return all nodes. Raises CommandError if none can take an image."""
-        nodes = await self._api.nodes.list()
-        if nodes and all(map(simulated.is_simulated, nodes)):
-            remedy = "run the program on this machine, or start real nodes with steer up"
-            raise CommandError(f"no node takes an image: {simulated.NO_CONTAINERS}; {remedy}")
-        if not any(map(is_ready, nodes)):
-            raise CommandError("no node is ready; see steer get nodes")
-        return nodes
-
     async def find(self, name: str) -> Image:
         """Return an image that any node has, or else let one pull it. Raises CommandError."""
         failures = {}
         lacking = []
-        for node in (each.metadata.name for each in await self.list_nodes() if is_ready(each)):
+        for node in (each.metadata.name for each in await list_nodes(self._api) if is_ready(each)):
             try:
                 return await self._get(node, name, pull=False)
             except errors.NotFound:
@@ -152,7 +153,7 @@ class NodeImages:
 
     async def _on_each(self, work: Callable[[Node], Awaitable[None]]) -> Delivery:
         delivery = Delivery()
-        waiting = iter(await self.list_nodes())
+        waiting = iter(await list_nodes(self._api))
 
         async def worker() -> None:
             for node in waiting:

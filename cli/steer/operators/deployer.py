@@ -19,7 +19,7 @@ from steer.errors import CommandError
 from steer.flags.params import MANAGER
 from steer.images.build import Build
 from steer.images.image import LOCAL, ImageName, split_name
-from steer.images.node_images import Delivery
+from steer.images.node_images import Delivery, list_nodes
 from steer.images.rollout import Rollout
 from steer.operators.inspection import inspect
 from steer.operators.objects import Operator, objects_of
@@ -57,7 +57,7 @@ class Deployer:
         api = self.api
         await api.namespaces.get(api.namespace)
         if self.image is None:
-            await self.build.nodes.list_nodes()
+            await list_nodes(api)
         results = Results()
         applier = Applier(api, MANAGER, "none", force=False)
         if names := [str(each) for each in self.manifests]:
