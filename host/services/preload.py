@@ -35,6 +35,8 @@ SERVICES = {
     "addons.dns": "addons.dns.bootstrap",
     "addons.local_volumes": "addons.local_volumes.bootstrap",
 }
+# The same for services that only some supervisors have.
+_FURTHER = {"lab.simulated.nodes": "lab.simulated.nodes.bootstrap"}
 # Arguments of prctl(2) that set the memory map of a process, with the place of the command line that /proc shows.
 _PR_SET_MM, _PR_SET_MM_MAP = 35, 14
 # A running process cannot take over changes of these variables.
@@ -75,10 +77,11 @@ def load_service(words: Sequence[str]) -> None:
     Modules of two versions do not fit together: after an upgrade, no others are imported.
     """
     program = _program(_without_nice(words)[1])
-    if program in SERVICES and program not in _loaded and not (_loaded and _has_changed(min(_loaded.values()))):
+    module = SERVICES.get(program) or _FURTHER.get(program)
+    if module and program not in _loaded and not (_loaded and _has_changed(min(_loaded.values()))):
         # Otherwise the service itself reports the error.
         with suppress(Exception):
-            load({program: SERVICES[program]})
+            load({program: module})
 
 
 def _without_nice(words: Sequence[str]) -> tuple[int, list[str]]:

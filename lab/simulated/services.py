@@ -70,6 +70,6 @@ def programs(simulation: Simulation) -> list[Program]:
     )
     nodes = Program(NODES, python("lab.simulated.nodes", f"--lab={home}"))
     # The supervisor imports one service after the other. Meanwhile the earlier ones start on other cores.
-    ordered = enumerate((nodes, *control_plane.programs(control), *addons), 1)
+    ordered = enumerate((*control_plane.programs(control), nodes, *addons), 1)
     # A simulation has no claim to outlive the user's other programs when memory is short.
     return [replace(each, oom_score_adj=0, priority=priority) for priority, each in ordered]
