@@ -81,7 +81,7 @@ def test_the_grpcurl_call_of_the_readme_lists_the_pods(world):
         ("top nodes", 0),
         ("node shell n1", 1),
         ("addons enable ingress", 1),
-        ("image load any", 1),
+        ("image load /proc/version", 1),
         ("build --base any", 1),
     ],
 )
