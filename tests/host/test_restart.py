@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from tests.host.computers import computers
+from tests.host.computers import STEER, computers
 from tests.support.installations import ready_nodes, tokens
 
 pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -34,7 +34,9 @@ def test_a_node_whose_agent_cannot_report_its_stop_does_not_count_as_lost(tmp_pa
         _, token = tokens(a.steer("init"))
         b.steer("join", a.address, token)
         status = '{.status.conditions[?(@.type=="Ready")].status}{"\\n"}'
-        watch = a.start("steer", "get", "node", "b", "--watch", "-o", f"jsonpath={status}")
+        watch = a.start(
+            str(STEER), "--config=/etc/steersman/user.config", "get", "node", "b", "--watch", "-o", f"jsonpath={status}"
+        )
         assert watch.stdout.readline() == "True\n"
         before = a.steer("get", "node", "b", "-o", heartbeat)
         done = b.run(sys.executable, "-c", SLOW_RESTART)
