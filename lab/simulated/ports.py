@@ -16,10 +16,11 @@ NODES_PORT = 10250
 CONTROLLERS_PORT = 10257
 SCHEDULER_PORT = 10259
 _METRICS_PORTS = (6442, 2381, 10251, 10252)
-# In the order of a block. With grpcio, the apiserver also takes the port after its own.
+# In the order of a block. With grpcio, the apiserver also takes the port after its own. `steer users` expects
+# the addon kube-api at its usual distance.
 _USUAL = (
-    *(APISERVER_PORT, APISERVER_PORT + 1, STORE_PORT, STORE_PEER_PORT),
-    *(SCHEDULER_PORT, CONTROLLERS_PORT, NODES_PORT, *_METRICS_PORTS, KUBE_API_PORT),
+    *(APISERVER_PORT, APISERVER_PORT + 1, KUBE_API_PORT, STORE_PORT, STORE_PEER_PORT),
+    *(SCHEDULER_PORT, CONTROLLERS_PORT, NODES_PORT, *_METRICS_PORTS),
 )
 # Below the ports of NodePort Services, and the ones that the kernel gives to clients.
 _BLOCKS = range(20000, 30000, 20)

@@ -92,7 +92,7 @@ def test_the_next_person_with_a_name_inherits_neither_files_nor_roles_nor_data(s
     assert "may not" in as_person("eve.config", f"get secrets -n {namespace}").err
 
 
-@pytest.mark.parametrize("command", ["remove", "renew --directory new"])
+@pytest.mark.parametrize("command", ["remove", "renew"])
 def test_open_streams_end_with_the_file(steer, namespace, tmp_path, command):
     steer(f"users add {namespace} --role {EDIT} -n {namespace}")
     assert works(f"{namespace}.config")
@@ -107,7 +107,7 @@ def test_open_streams_end_with_the_file(steer, namespace, tmp_path, command):
 
     with pytest.raises(errors.Unauthenticated):
         asyncio.run(watch())
-    assert command == "remove" or works(f"new/{namespace}.config")
+    assert command == "remove" or works(f"{namespace}.config")
 
 
 def test_an_undo_of_a_removal_does_not_revive_the_file(steer, namespace):
@@ -172,17 +172,20 @@ def test_a_refused_person_leaves_nothing_and_the_others_are_added(steer, refusal
     assert "taken.kubeconfig exists" in refusal("users add taken uma --role view -A")
     assert names(cluster) & {"tom", "taken", "uma"} == {"uma"}
     assert {each.name for each in tmp_path.iterdir()} == {"taken.kubeconfig", "uma.config", "uma.kubeconfig"}
+    (tmp_path / "uma.config").write_text("mine")
+    assert "uma.config exists" in refusal("users renew uma")
     assert "no user tom" in refusal("users remove tom")
 
 
 def test_files_have_addresses_that_other_people_can_reach():
     def found(context, given=""):
-        result = addresses(context, given, 6445)
+        result = addresses(context, given, 0)
         return ",".join(map(str, result.apiservers)), result.server_name, str(result.kube_api)
 
     lab = Context("lab", "unix:/a.sock", "apiserver")
-    with pytest.raises(Exception, match="steer up --listen"):
+    with pytest.raises(Exception, match="steer up --name lab --listen"):
         found(lab)
     assert found(replace(lab, gateway="lab:7000")) == ("lab:7000", "apiserver", "lab:7000")
     assert found(Context("c", "127.0.0.1:6443,a:6443,b:6443")) == ("a:6443,b:6443", "", "a:6445")
+    assert found(Context("c", "127.0.0.1:20000"))[2] == "127.0.0.1:20002"
     assert found(Context("c", "a:6443"), "[fd00::1]") == ("[fd00::1]:6443", "a", "[fd00::1]:6445")

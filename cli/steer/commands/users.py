@@ -230,13 +230,11 @@ async def _files(ctx: click.Context, api: Api, directory: Path, server: str) -> 
     selector = f"metadata.name={kube_api.SERVICE}"
     slices = await api.endpointslices.list(namespace=kube_api.NAMESPACE, field_selector=selector)
     port = next((port.port for each in slices for port in each.ports if port.name == kube_api.PORT_NAME), 0)
-    found = addresses(context, server, port or kube_api.PORT)
+    found = addresses(context, server, port)
     if not port:
-        # A simulated cluster has no endpoints, and the addon gets a port of its own there.
-        renewal = "" if slices else ", and then steer users renew"
-        print_note(f"note: the files for kubectl work once you have run {kube_api.REMEDY}{renewal}")
+        print_note(f"note: the files for kubectl work once you have run {kube_api.REMEDY}")
     if not server and found.apiservers[0].is_loopback:
-        print_note(f"note: the files have the address {found.apiservers[0]}, which works only on this machine")
+        print_note(f"note: the files have the address {found.apiservers[0].host}, which works only on this machine")
     return Files(directory, context.name.rpartition("@")[2], found, authority)
 
 

@@ -85,13 +85,16 @@ async def add(api: Api, name: str, access: Access, lifetime_s: int, files: Files
 async def renew(api: Api, name: str, lifetime_s: int, files: Files, bound: Sequence[Binding]) -> None:
     """Replace the account of a person, which revokes the old files, and write new ones. It can be repeated."""
     old = await _existing_account(api, name, bound)
-    files.check_writable(name)
+    earlier = files.earlier_paths(name)
+    files.check_writable(name, earlier)
     if old is None:
         namespace = bound[0].metadata.namespace
     else:
         namespace = old.metadata.annotations.get(accounts.DEFAULT_NAMESPACE, "")
         await delete_if_unchanged(api, old, "Background")
         await _check_deleted(api, name)
+    for path in earlier:
+        path.unlink()
     await api.serviceaccounts.create(accounts.account(name, namespace, _expiry(lifetime_s)))
     files.write(name, await _create_token(api, name, lifetime_s), namespace or "default")
 

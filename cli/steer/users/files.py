@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from steersman import config
 from steersman._base import atomic_file, formats
-from steersman._yaml.text import dump
+from steersman._yaml.text import SyntaxProblem, UnreadableText, dump, load_file
 from steersman.config import Context
 from steersman.rules.services import kube_api
 
@@ -40,6 +40,8 @@ class Addresses:
 def addresses(context: Context, given: str, kube_api_port: int) -> Addresses:
     """Return the given address, or else the addresses in the administrator's context.
 
+    `kube_api_port` is 0 while the addon is off. It will have its usual distance from the apiserver's port.
+
     Raises:
         CommandError: the context has only unix sockets, which other users cannot open.
     """
@@ -47,9 +49,11 @@ def addresses(context: Context, given: str, kube_api_port: int) -> Addresses:
     known = [HostPort.parse(each, APISERVER_PORT) for each in own]
     if not known and not given:
         raise CommandError(
-            f"only root on this machine can reach the cluster {context.name}; run steer up --listen ADDRESS first "
+            f"only root on this machine can reach the cluster {context.name}; first run "
+            f"steer up --name {context.name} --listen ADDRESS "
             "(127.0.0.1 for users of this machine), or name an address of the apiserver with --server"
         )
+    kube_api_port = kube_api_port or kube_api.PORT + (known[0].port - APISERVER_PORT if known else 0)
     name = context.server_name
     if given:
         # The certificate need not have the address, which may be a tunnel's.
@@ -72,10 +76,21 @@ class Files:
         """Return the files for steer and for kubectl."""
         return self.directory / f"{name}.config", self.directory / f"{name}.kubeconfig"
 
-    def check_writable(self, name: str) -> None:
-        """Raise CommandError if a file exists, which may hold other credentials, or cannot be created."""
+    def earlier_paths(self, name: str) -> list[Path]:
+        """Return the files that hold nothing but this person's credentials for this cluster."""
+        found = []
         for path in self.paths(name):
-            if os.path.lexists(path):
+            with suppress(OSError, SyntaxProblem, UnreadableText, TypeError, KeyError):
+                content = load_file(path)
+                is_own = content["current-context"] == f"{name}@{self.cluster}" and len(content["contexts"]) == 1
+                if is_own and base64.b64encode(self.authority) in path.read_bytes():
+                    found.append(path)
+        return found
+
+    def check_writable(self, name: str, replaced: Sequence[Path] = ()) -> None:
+        """Raise CommandError if another file exists, which may hold other credentials, or none can be created."""
+        for path in self.paths(name):
+            if os.path.lexists(path) and path not in replaced:
                 raise CommandError(f"{path} exists; remove it, or name another directory with --directory")
         with self._reported():
             atomic_file.make_directory(self.directory, 0o700)
