@@ -165,14 +165,16 @@ def _start(
             click.echo(f"The cluster {name!r} runs version {steersman.__version__} after {took:.1f} s.", err=True)
         elif changes:
             click.echo(f"The cluster {name!r} is up again after {took:.1f} s, with its objects and data.", err=True)
+        elif before != settings:
+            click.echo(f"The cluster {name!r} runs with the changed settings.")
         else:
             click.echo(f"The cluster {name!r} is already running; nothing was changed.")
         _warn_of_failures(lab)
         explain_sudo()
         if changed.get("listen"):
             click.echo(
-                f"Other computers reach the cluster at {settings.listen}, as its administrators, with the client "
-                f"configuration {lab.remote_config}; copy it to ~/.steer/config there."
+                f"The cluster listens at {settings.listen}. steer users add writes files for other people; "
+                f"{lab.remote_config} has the administrator's credentials."
             )
         if demo:
             _demo(lab, progress, runner)
