@@ -51,12 +51,12 @@ class IgnoreRules(NamedTuple):
 
     @property
     def is_ignored(self) -> bool:
-        """Whether the path is left out."""
+        """True if the path is left out."""
         return next((not each.is_exception for each in reversed(self.patterns) if each.has_matched), False)
 
     @property
     def is_pruned(self) -> bool:
-        """Whether everything below the path is left out too."""
+        """True if everything below the path is left out too."""
         deciding = (each for each in reversed(self.patterns) if each.has_matched or each.is_exception)
         return next((not each.is_exception for each in deciding), False)
 

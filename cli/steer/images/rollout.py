@@ -137,7 +137,7 @@ async def _expose(api: Api, name: str, port: int) -> None:
 
 
 async def wait_until_ready(api: Api, rollout: Rollout, timeout_s: float) -> None:
-    """Wait for the workloads; a timeout of 0 is no limit.
+    """Wait for the workloads; a timeout of 0 means no limit.
 
     Raises:
         CommandError: a new pod cannot run, or the time is over. The message has the diagnosis of `steer why`.
