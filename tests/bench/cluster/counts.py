@@ -15,12 +15,14 @@ _VERBS = {"POST": "create", "PUT": "update"}
 # Kubernetes has subresources for these rpcs.
 _METHODS = {"createtoken serviceaccounts": "create serviceaccounts/token"}
 _CALLS = "calls"
+_ENCODINGS = "encodings"
 _SUBJECTS = {
     "apiserver_calls_total": _CALLS,
     "apiserver_request_total": _CALLS,
     "apiserver_watch_events_total": "watch events",
     "apiserver_watch_event_bytes_total": "watch bytes",
     "apiserver_watch_events_sizes_sum": "watch bytes",
+    "apiserver_watch_events_sizes_count": _ENCODINGS,
     "etcd_debugging_mvcc_current_revision": "writes to the store",
     "etcd_disk_wal_write_bytes_total": "bytes to the store's log",
 }
@@ -47,9 +49,19 @@ def _part(labels: dict[str, str]) -> str:
     return _METHODS.get(method, method)
 
 
+def _for_all_watchers(counts: Counts) -> Counts:
+    """Estimate Kubernetes' watch bytes. Version 1.34 counts an event's size once, however many watchers get it."""
+    scaled = counts.copy()
+    for (subject, kind), encodings in counts.items():
+        if subject == _ENCODINGS and encodings:
+            scaled["watch bytes", kind] = counts["watch bytes", kind] * counts["watch events", kind] // encodings
+    return scaled
+
+
 def figures(step: str, counts: Counts, pods: int) -> Iterator[Figure]:
     """Yield the sum of each subject for one pod, and its largest parts."""
-    for subject in dict.fromkeys(_SUBJECTS.values()):
+    counts = _for_all_watchers(counts)
+    for subject in dict.fromkeys(each for each in _SUBJECTS.values() if each != _ENCODINGS):
         parts = Counter({part: count for (each, part), count in counts.items() if each == subject})
         yield Figure(f"{step}: {subject}", parts.total() / pods, "per pod")
         for part, count in parts.most_common():

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import threading
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -100,7 +100,14 @@ class Plane(abc.ABC):
         for name in self.commands:
             self.start(name)
             if name == "apiserver":
-                await self.send("get", manifest_of("Namespace", "default"))
+                await self._wait_for_apiserver()
+
+    async def _wait_for_apiserver(self) -> None:
+        await self.send("get", manifest_of("Namespace", "default"))
+
+    def check_processes(self) -> None:
+        for name, process in self.processes.items():
+            assert process.poll() is None, f"{name} has ended: {(self.folder / f'{name}.log').read_text()[-2000:]}"
 
     async def count(self) -> counts.Counts:
         """Return the counters of the store and the apiservers."""
@@ -242,6 +249,15 @@ class Kubernetes(Plane):
         }
         self._connections = threading.local()
         self._metrics_ports.append(port)
+
+    async def _wait_for_apiserver(self) -> None:
+        # kube-controller-manager exits unless the apiserver is healthy within ten seconds.
+        async with asyncio.timeout(PATIENCE_S):
+            while True:
+                with suppress(OSError, AssertionError):
+                    await asyncio.to_thread(self._fetch, self.ports[0], "GET", "/healthz")
+                    return
+                await asyncio.sleep(0.1)
 
     def add_rest_api(self) -> int:
         return self.ports[0]

@@ -43,6 +43,8 @@ async def _measure(side: type[Plane]) -> list[Figure]:
         stack.push_async_callback(plane.close)
         port = plane.add_rest_api()
         await plane.start_all()
+        # The controllers make it.
+        await plane.send("get", manifest("ServiceAccount", "default", "default"))
         role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"}
         subjects = [{"kind": "Group", "name": "system:serviceaccounts:default"}]
         await plane.send("create", manifest("ClusterRoleBinding", "operators", roleRef=role, subjects=subjects))
@@ -113,6 +115,7 @@ async def _apply(client: Client, objects: Iterable[dict]) -> set[str]:
 
 
 def _cpu_s(plane: Plane) -> Counter[str]:
+    plane.check_processes()
     return Counter({name: cpu_s(process) for name, process in plane.processes.items()})
 
 
