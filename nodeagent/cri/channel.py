@@ -49,9 +49,17 @@ class RuntimeChannel:
         self._methods: dict[str, Any] = {}
 
     async def call(
-        self, method: str, request: Message, response: type[R], *, timeout_s: float | None = CALL_TIMEOUT_S
+        self,
+        method: str,
+        request: Message,
+        response: type[R],
+        *,
+        timeout_s: float | None = CALL_TIMEOUT_S,
+        expected: tuple[str, ...] = (),
     ) -> R:
         """Call a unary method of runtime.v1, such as "RuntimeService/Version"; other packages need the full path.
+
+        Failures with an `expected` code do not count in the metrics.
 
         Raises:
             RuntimeFailedError: the call failed, or the runtime is unavailable.
@@ -69,7 +77,8 @@ class RuntimeChannel:
             return cast(R, await stub(request, timeout=timeout_s, metadata=_METADATA))
         except grpc.aio.AioRpcError as error:
             code = error.code().name
-            self._metrics.runtime_errors.labels(name, code).inc()
+            if code not in expected:
+                self._metrics.runtime_errors.labels(name, code).inc()
             raise RuntimeFailedError(name, code, error.details() or code) from error
         finally:
             self._metrics.runtime_s.labels(name).observe(time.perf_counter() - began)

@@ -370,9 +370,11 @@ class RuntimeService:
             cri.StopPodSandboxResponse,
             timeout_s=_SANDBOX_TIMEOUT_S,
         )
+        await tasks.end_shim(self._channel, sandbox_id)
 
     async def remove_sandbox(self, sandbox_id: str) -> None:
         """Remove a stopped sandbox with its containers. A missing sandbox is not an error."""
+        await tasks.end_shim(self._channel, sandbox_id)
         request = cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox_id)
         await self._remove(
             lambda: self._forgiving(

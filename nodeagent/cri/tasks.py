@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import cri
+import structlog
 from cri.tasks_pb2 import (
     CloseIORequest,
     CloseIOResponse,
@@ -35,6 +36,8 @@ from google.protobuf.message import Message
 
 from nodeagent.cri.channel import RuntimeChannel
 from nodeagent.errors import RuntimeFailedError
+
+log = structlog.get_logger(__name__)
 
 SERVICE = "/containerd.services.tasks.v1.Tasks"
 TIMEOUT_S = 10.0
@@ -60,6 +63,22 @@ async def delete_unstarted_task(channel: RuntimeChannel, container_id: str) -> N
         except RuntimeFailedError as error:
             if error.code not in _NOTHING_TO_DO:
                 raise
+
+
+async def end_shim(channel: RuntimeChannel, sandbox_id: str) -> None:
+    """End the shim of a stopped sandbox, if containerd has forgotten it.
+
+    That happens when a busy disk delays the deletion of the sandbox's task by ten seconds (containerd's issue 7496).
+    A further deletion finds no task, and shuts the shim down. A failure is logged, and does not hold the pod back.
+    """
+    request = DeleteTaskRequest(container_id=sandbox_id)
+    try:
+        await channel.call(
+            f"{SERVICE}/Delete", request, DeleteTaskResponse, timeout_s=TIMEOUT_S, expected=_NOTHING_TO_DO
+        )
+    except RuntimeFailedError as error:
+        if error.code not in _NOTHING_TO_DO:
+            log.warning("cannot end shim, it may keep running", sandbox=sandbox_id[:12], error=str(error))
 
 
 async def signal_task(channel: RuntimeChannel, container_id: str, number: int, *, wait_s: float) -> None:

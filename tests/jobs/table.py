@@ -74,7 +74,7 @@ JOBS = (
     Job(
         "exhaustive",
         "the long variants of the components' tests",
-        "addons apiserver cli controllers grpcwire netproxy rehearsal scheduler security store",
+        "addons apiserver cli controllers grpcwire netproxy nodeagent rehearsal scheduler security store",
     ),
 )
 BY_NAME = {job.name: job for job in JOBS}
