@@ -31,6 +31,10 @@ _compact = json.JSONEncoder(separators=(",", ":")).encode
 
 def element_key(names: Sequence[str], values: Iterable[Json]) -> str:
     """Return the key of a list element from the values of its key fields, whose names are sorted."""
+    values = list(values)
+    if len(values) == 1 and isinstance(values[0], str) and values[0]:
+        # Nearly all keys. The encoder is several times as fast for a string as for a mapping.
+        return f"k:{{{_compact(names[0])}:{_compact(values[0])}}}"
     identity = {name: _whole(value) or KEY_DEFAULTS.get(name, "") for name, value in zip(names, values, strict=True)}
     return "k:" + _compact(identity)
 

@@ -51,7 +51,7 @@ SPEC_UPDATE = UpdateKind()
 STATUS_UPDATE = UpdateKind(status=True, subresource="status")
 SCALE_UPDATE = UpdateKind(subresource="scale")
 INTERNAL_UPDATE = UpdateKind(internal=True)
-BINDING = UpdateKind(internal=True, is_complete=True)
+BINDING = UpdateKind(internal=True, is_complete=True, is_prepared=True)
 
 
 class ObjectUpdater:
@@ -253,7 +253,8 @@ class ObjectUpdater:
     def _prepare(self, old: ApiObject, new: ApiObject, update_kind: UpdateKind) -> None:
         """Set the defaults of the new object, and restore the fields that this update cannot change."""
         steps, strategy = self._steps, self._steps.strategy
-        if not update_kind.is_complete and steps.canonicalize_quantities(new, old):
+        unchanged = "spec" if update_kind.status else ""
+        if not update_kind.is_complete and steps.canonicalize_quantities(new, old, without=unchanged):
             # Otherwise a value that was stored in another form would count as changed.
             quantities.canonicalize(old)
         if update_kind.status:

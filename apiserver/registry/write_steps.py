@@ -121,13 +121,13 @@ class WriteSteps:
             self.canonicalize_quantities(obj)
             self.strategy.default(obj)
 
-    def canonicalize_quantities(self, obj: ApiObject, old: ApiObject | None = None) -> bool:
+    def canonicalize_quantities(self, obj: ApiObject, old: ApiObject | None = None, *, without: str = "") -> bool:
         """Write quantities in canonical form, before anything calculates with them; return whether any changed.
 
         Raises:
             InvalidObject: a quantity cannot be parsed, unless `old` has it too; the error lists all other violations.
         """
-        outcome = quantities.canonicalize(obj)
+        outcome = quantities.canonicalize(obj, without=without)
         if outcome.violations and old is not None and self.strategy.keeps_stored_violations:
             outcome.violations = added_violations(outcome.violations, quantities.canonicalize(copy_of(old)).violations)
         if outcome.violations:

@@ -98,10 +98,10 @@ class QuantityCheck:
     rewritten: bool = False
 
 
-def canonicalize(message: Message) -> QuantityCheck:
-    """Convert every quantity of a message to canonical form, in place."""
+def canonicalize(message: Message, *, without: str = "") -> QuantityCheck:
+    """Convert every quantity of a message to canonical form, in place, except in its field `without`."""
     outcome = QuantityCheck()
-    _walk(message, None, outcome)
+    _walk(message, None, outcome, without)
     return outcome
 
 
@@ -114,8 +114,10 @@ _Place = tuple[Any, str, int | str | None] | None
 """The path of a value: the parent's path, the field, and the index or key. Converted to text only for violations."""
 
 
-def _walk(message: Message, place: _Place, outcome: QuantityCheck) -> None:
+def _walk(message: Message, place: _Place, outcome: QuantityCheck, without: str = "") -> None:
     for name, shown, holds in _steps(message.DESCRIPTOR):
+        if name == without:
+            continue
         if holds is _Holds.MESSAGE:
             if message.HasField(name):
                 _walk(getattr(message, name), (place, shown, None), outcome)
