@@ -43,7 +43,7 @@ class Client:
                     response = await self.session.request(method, path, headers=headers, data=body and json.dumps(body))
                     if response.ok:
                         return response
-                    text = await response.text()
+                    text = await response.text(errors="replace")
                     assert response.status in _RETRIED, f"{method} {path}: {text}"
                 except aiohttp.ClientConnectionError:
                     pass
