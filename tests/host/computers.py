@@ -7,12 +7,14 @@ this computer's. There is no systemd on them. Nothing leads out of their network
 from __future__ import annotations
 
 import configparser
+import fcntl
 import os
 import secrets
 import shutil
 import subprocess
 import sys
 import sysconfig
+import tempfile
 import tomllib
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
@@ -209,9 +211,12 @@ def run_at_switch(computer: Computer, *command: str, environment: Mapping[str, s
 
 @contextmanager
 def computers(folder: Path, *names: str) -> Iterator[list[Computer]]:
-    """Run computers with these names."""
+    """Run computers with these names. Cgroups have them too, so this waits while another test uses one."""
     switch = f"steer-computers{secrets.token_hex(3)}"
     with ExitStack() as stack:
+        for name in sorted(names):
+            lock = stack.enter_context(Path(tempfile.gettempdir(), f"steersman-computer-{name}.lock").open("w"))
+            fcntl.flock(lock, fcntl.LOCK_EX)
         stack.enter_context(leftovers.recorded(leftovers.remove_namespaces, switch))
         run("ip", "netns", "add", switch)
         stack.callback(run, "ip", "netns", "delete", switch)
