@@ -21,6 +21,7 @@ from tests.support.eventually import eventually_sync
 @pytest.mark.root
 @pytest.mark.e2e
 @pytest.mark.long
+@pytest.mark.timeout(900)
 def test_the_commands_of_a_lab_work_on_machines_that_ssh_reaches(tmp_path: Path) -> None:
     with computers(tmp_path, "a", "b", "c", "d") as (a, b, c, d):
         serve_ssh(tmp_path, a, b, c, d)
