@@ -165,6 +165,9 @@ def up(
     from lab.layout import Lab
     from lab.simulated import state
 
+    for flag, count in (("--control-planes", control_planes), ("--nodes", nodes)):
+        if count is not None and count < 1:
+            raise CommandError(f"{flag} must be 1 or more; leave it out for the default")
     with explained():
         described = _described(lab)
         if _file_of(lab) is not None and {driver, control_planes, nodes, offline} != {None}:

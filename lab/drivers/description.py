@@ -77,11 +77,18 @@ def parse(content: Any, path: Path) -> Description:
     return Description(
         name,
         driver,
-        number(top, "control-planes", where),
-        number(top, "nodes", where),
+        _count(top, "control-planes", where),
+        _count(top, "nodes", where),
         tuple(flag(str(key), value, f"{where}: {flags}") for key, value in (given or {}).items()),
         settings.parse(top, path),
     )
+
+
+def _count(top: Mapping[str, object], key: str, where: str) -> int | None:
+    count = number(top, key, where)
+    if count is not None and count < 1:
+        raise DocumentError(f"{where}: {key} must be 1 or more; leave it out for the default")
+    return count
 
 
 def dump(name: str, driver: str, control_planes: int, nodes: int, flags: Mapping[str, Any]) -> str:

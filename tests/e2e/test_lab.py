@@ -104,6 +104,7 @@ def test_nodes_come_and_go_and_the_file_follows(lab: World) -> None:
         (("snapshot", "{lab}", "none", "--delete"), "no snapshot 'none'"),
         (("add-node", "{lab}", "10.0.0.1"), "the lab makes its machines"),
         (("remove-node", "{lab}", "control"), "only the last node"),
+        (("up", "{lab}", "--nodes=0"), "--nodes must be 1 or more"),
         (("logs", "{lab}", "n1", "apiserver"), "no service 'apiserver'; logs: containerd"),
     ],
 )

@@ -72,6 +72,8 @@ def test_a_lab_of_virtual_machines_keeps_what_cannot_change(tmp_path: Path) -> N
         ("{name: a, driver: vmware}", "drivers: netns"),
         ("{name: a, node: 3}", "did you mean 'nodes'"),
         ("{name: a, nodes: three}", "nodes must be a number"),
+        ("{name: a, nodes: 0}", "nodes must be 1 or more"),
+        ("{name: a, driver: uml, control-planes: 0}", "control-planes must be 1 or more"),
         ("{name: a, driver: uml, init: {name: b}}", "unknown key 'name'"),
         ("{name: a, driver: uml, up: {}}", "unknown key 'up'"),
         ("{name: a, up: offline}", "must be a mapping of the flags"),
