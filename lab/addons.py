@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from functools import partial
 
 from steersman.client import connect
 
@@ -12,8 +13,11 @@ from host.addons.catalog import AddonSettings
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.requirements import RequirementsMissing
+from host.services import supervisor
+from lab import network
 from lab.certificates import admin_context
 from lab.layout import Lab
+from lab.machines import readiness
 
 
 def settings_of(lab: Lab, settings: ClusterSettings) -> AddonSettings:
@@ -47,3 +51,12 @@ def update_objects(
     if has_objects(lab, before) or has_objects(lab, now):
         with progress.step("objects of the addons"):
             runner.run(write_objects(lab, before, now))
+
+
+def wait_until_listening(lab: Lab, names: Iterable[str]) -> None:
+    """Wait until the services of addons listen on each running control plane. Raises LabFailed."""
+    for name in names:
+        if ports := catalog.ADDONS[name].ports:
+            for control in filter(supervisor.is_running, lab.controls):
+                is_listening = partial(network.is_listening, control, ports[0])
+                readiness.wait(is_listening, f"the addon {name} on {control.name}", control, [name])

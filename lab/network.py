@@ -80,6 +80,11 @@ def has_default_route(machine: Machine) -> bool:
     return bool(run("ip", "-n", machine.namespace, "route", "show", "default"))
 
 
+def is_listening(machine: Machine, port: int) -> bool:
+    """Return whether a program of a machine listens at a TCP port."""
+    return bool(run("ss", "--net", machine.namespace, "--no-header", "-ltn", f"sport = {port}"))
+
+
 def devices(namespace: str) -> set[str]:
     """Return the names of a namespace's network devices."""
     lines = run("ip", "-n", namespace, "-oneline", "link", "show").splitlines()

@@ -85,6 +85,7 @@ class NamespaceLab(Cluster):
             progress = Progress()
             bring_up(lab, wanted, self.config, progress, runner, only=running)
             addons.update_objects(lab, settings, wanted, progress, runner)
+            addons.wait_until_listening(lab, enable)
 
     @override
     def show_certificates(self) -> None:

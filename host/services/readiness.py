@@ -25,8 +25,9 @@ _IMPORT_RETRY_S = 1.0
 class CrashLoops:
     """Finds the essential services of a machine that were started again and again."""
 
-    def __init__(self, states: Callable[[], Iterable[ProgramState]]) -> None:
-        """`states` reads the current states."""
+    def __init__(self, states: Callable[[], Iterable[ProgramState]], also: Iterable[str] = ()) -> None:
+        """`states` reads the current states. `also` names further services that count as essential."""
+        self._watched = ESSENTIAL.union(also)
         self._states = states
         self._starts: dict[str, set[float]] = {}
         self._next_s = time.monotonic() + _PAUSE_MIN_S
@@ -34,7 +35,7 @@ class CrashLoops:
     def observe(self, states: Iterable[ProgramState]) -> list[str]:
         """Record states; return the names of the services that keep failing."""
         for state in states:
-            if state.name in ESSENTIAL and state.since:
+            if state.name in self._watched and state.since:
                 self._starts.setdefault(state.name, set()).add(state.since)
         return sorted(name for name, starts in self._starts.items() if len(starts) >= STARTS_MAX)
 

@@ -133,7 +133,7 @@ def _start(
     from host.commands.admin import explain_sudo
     from host.progress import Progress
     from lab import preflight, registry, state_file
-    from lab.addons import update_objects
+    from lab.addons import update_objects, wait_until_listening
     from lab.drivers import virtual
     from lab.layout import Lab
     from lab.up import bring_up
@@ -158,6 +158,7 @@ def _start(
                 update_objects(lab, before, settings, progress, runner)
             if known is not None and not settings.cloud:
                 runner.run(_remove_cloud(lab))
+            wait_until_listening(lab, [each for each in settings.addons if each not in before.addons])
         took = time.monotonic() - progress.started
         if known is None:
             click.echo(f"The cluster {name!r} of {lab.count} nodes is up after {took:.1f} s.", err=True)

@@ -8,15 +8,21 @@ from pathlib import Path
 
 import click
 from steer import main as steer
-from steer.errors import report_errors
+from steer.errors import CommandError, report_errors
 from steer.output import printers
 from steersman import config
 from steersman.client import connect
+from steersman.rules.services.kube_api import NAMESPACE, SERVICE
 
 from component_base.certificates.renewal import CertificateFile
 from host.addons import kube_api
 from host.addons.catalog import ADDONS
 from host.commands import certificates as certificate_commands
+from host.deadline import Deadline
+from lab import gateway
+
+START_S = 30.0
+POLL_S = 0.2
 
 _name = click.argument("name", type=click.Choice([kube_api.NAME]))
 
@@ -29,6 +35,21 @@ def _marker() -> Path:
 async def _publish(*, is_enabled: bool) -> None:
     async with connect(config.load(None)) as api:
         await kube_api.publish(api, is_enabled=is_enabled)
+
+
+async def _wait_until_listening() -> None:
+    """Wait until the addon listens beside each running apiserver. Raises CommandError."""
+    deadline = Deadline(START_S)
+    async with connect(config.load(None)) as api:
+        while True:
+            found = await api.endpointslices.get(SERVICE, namespace=NAMESPACE)
+            addresses = [f"{each.addresses[0]}:{kube_api.PORT}" for each in found.endpoints]
+            silent = [each for each in addresses if not await asyncio.to_thread(gateway.answers, each)]
+            if not silent:
+                return
+            if deadline.has_passed():
+                raise CommandError(f"kube-api does not listen at {', '.join(silent)}; see the logs of the apiservers")
+            await asyncio.sleep(POLL_S)
 
 
 @click.group()
@@ -48,7 +69,9 @@ def list_() -> None:
 def enable(name: str) -> None:
     """Start an addon beside each apiserver, now and whenever the cluster starts."""
     _marker().touch()
-    asyncio.run(_publish(is_enabled=True))
+    with asyncio.Runner() as runner:
+        runner.run(_publish(is_enabled=True))
+        runner.run(_wait_until_listening())
     click.echo(f"addon {name} enabled")
 
 

@@ -41,9 +41,10 @@ def import_images(node: Machine) -> None:
         raise LabFailed(f"node {node.name} failed to import images: {error}; see {node.logs}") from error
 
 
-def wait(ready: Callable[[], bool], what: str, machine: Machine) -> None:
-    """Wait for a condition of a started machine, which `what` names. Raises LabFailed."""
-    deadline, check = Deadline(START_DEADLINE_S), _failure_check([machine])
+def wait(ready: Callable[[], bool], what: str, machine: Machine, services: Sequence[str] = ()) -> None:
+    """Wait for a condition of a started machine, which `what` names and which needs `services`. Raises LabFailed."""
+    deadline = Deadline(START_DEADLINE_S)
+    check = _failure_check([machine], services)
     while not ready():
         check()
         if deadline.has_passed():
@@ -55,9 +56,9 @@ def wait(ready: Callable[[], bool], what: str, machine: Machine) -> None:
         time.sleep(POLL_S)
 
 
-def _failure_check(machines: Sequence[Machine]) -> Callable[[], None]:
+def _failure_check(machines: Sequence[Machine], services: Sequence[str] = ()) -> Callable[[], None]:
     """Return a function that raises LabFailed when a started machine has died, or a service of it keeps failing."""
-    loops = {machine: readiness.CrashLoops(supervisor.Supervisor(machine).states) for machine in machines}
+    loops = {machine: readiness.CrashLoops(supervisor.Supervisor(machine).states, services) for machine in machines}
 
     def check() -> None:
         for machine, found in loops.items():

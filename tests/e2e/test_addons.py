@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import signal
 from collections.abc import Iterator
 from typing import Any
@@ -197,6 +198,21 @@ def test_requests_scale_a_deployment_up_and_down(metrics: World) -> None:
         metrics.run("delete", "hpa,ingress", "web", "--ignore-not-found")
         metrics.steer("scale", "deploy", "web", f"--replicas={before}")
         metrics.steer("addons", "disable", "ingress", "--name", metrics.name)
+
+
+def test_enabling_an_addon_fails_if_it_cannot_start_and_succeeds_once_it_listens(cluster: World) -> None:
+    control = cluster.lab.control
+    data = control.home / "metrics"
+    shutil.rmtree(data, ignore_errors=True)
+    data.write_text("a file in place of the directory")
+    try:
+        done = cluster.run("addons", "enable", "metrics", "--name", cluster.name)
+        assert done.code == 1 and "control/metrics: " in done.err and "enabled" not in done.out, done
+        data.unlink()
+        cluster.steer("addons", "enable", "metrics", "--name", cluster.name)
+        assert cluster.inside(control, "curl", "-s", "http://127.0.0.1:8428/health").out == "OK"
+    finally:
+        cluster.steer("addons", "disable", "metrics", "--name", cluster.name)
 
 
 def test_an_unknown_addon_is_named(cluster: World) -> None:

@@ -10,12 +10,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from steersman.rules.services import kube_api
 
 from tests.support.docker import Docker, daemon_with_images
 from tests.support.eventually import eventually_sync
 
 pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.compose, pytest.mark.timeout(1200)]
 
+CONNECT = f"import socket; socket.create_connection(('127.0.0.1', {kube_api.PORT}))"
 REVIEW = """
 import contextlib, json, ssl, sys, urllib.request as web
 request = web.Request(
@@ -51,6 +53,7 @@ def test_a_service_answers_also_after_containers_were_lost(docker: Docker) -> No
     eventually_sync(lambda: len(re.findall(r"^n\d +Ready ", tool("get", "nodes"), re.M)) == 2, 120)
     assert set(re.findall(r"Hello from \S+ on (n\d)", docker.compose("run", "--rm", "demo"))) <= {"n1", "n2"}
     assert "enabled" in tool("addons", "enable", "kube-api")
+    docker.compose("exec", "-T", "apiserver2", "python", "-c", CONNECT)
     eventually_sync(lambda: rest_user(docker, tool) == "system:serviceaccount:default:default", 60)
     assert "n1/nodeagent.pem renewed" in tool("certificates", "renew")
     # One member of the store and one apiserver are not missed, and the pods of a lost node run elsewhere.
