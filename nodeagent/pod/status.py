@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from steersman.clock import to_timestamp
@@ -175,14 +175,18 @@ def _container_status(
     status = ContainerStatus(name=name, image=container.image, started=False)
     if latest is None:
         return _without_record(pod, status, old, around, initializing)
+    previous = runtime.previous(name)
+    if previous is not None and not previous.has_details:
+        # Clients that see a restart read its cause in the last state, so both appear together.
+        earlier = replace(runtime, containers=tuple(each for each in runtime.containers if each is not latest))
+        return _container_status(pod, container, [old] if old is not None else [], earlier, around, initializing)
     status.image = latest.image or container.image
     status.image_id = latest.image_id
     status.container_id = _qualified(latest.id)
     status.restart_count = latest.attempt
     if container.lifecycle.stop_signal:
         status.stop_signal = container.lifecycle.stop_signal
-    previous = runtime.previous(name)
-    if previous is not None and previous.has_details:
+    if previous is not None:
         status.last_state.terminated.CopyFrom(terminated(previous))
     elif old is not None and old.container_id == status.container_id and old.last_state.HasField("terminated"):
         status.last_state.CopyFrom(old.last_state)

@@ -107,13 +107,13 @@ def test_a_restarted_container_shows_its_predecessor() -> None:
     assert first.last_state.terminated.container_id == "containerd://a-0"
 
 
-def test_an_end_is_shown_with_its_details() -> None:
+def test_an_end_and_its_restart_are_shown_only_with_the_details() -> None:
     exits = {"a-0": Exit(3, NOW)}
     first = build(ALWAYS, runtime(sandbox(), container("a"), container("b")).after(exits)).container_statuses[0]
     assert (state(first), first.ready) == ("waiting ContainerCreating", False)
     restarted = runtime(sandbox(), container("a"), container("a", attempt=1), container("b")).after(exits)
     first = build(ALWAYS, restarted).container_statuses[0]
-    assert state(first) == "running"
+    assert (state(first), first.restart_count) == ("waiting ContainerCreating", 0)
     assert not first.HasField("last_state")
 
 
