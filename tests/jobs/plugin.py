@@ -1,4 +1,4 @@
-"""A pytest plugin: `--job NAME` selects the tests of a job, and `--resume` leaves out the ones that have passed."""
+"""A pytest plugin: `--job=NAME` selects the tests of a job, and `--resume` leaves out the ones that have passed."""
 
 import pytest
 
