@@ -45,3 +45,12 @@ def test_a_resumed_job_leaves_out_the_tests_that_passed_with_the_same_code(tmp_p
     assert "1 passed, 2 deselected" in run(tmp_path, SOURCE, "--resume")[1]
     assert run(tmp_path, SOURCE, "--resume")[0] == 0
     assert "2 passed" in run(tmp_path, SOURCE + "# changed", "--resume")[1]
+
+
+def test_a_file_of_sequential_tests_is_resumed_from_its_start(tmp_path):
+    source = SOURCE + "pytestmark = pytest.mark.sequential"
+    (tmp_path / "build" / "broken").mkdir(parents=True)
+    assert "1 failed, 1 passed" in run(tmp_path, source)[1]
+    (tmp_path / "build" / "broken").rmdir()
+    assert "2 passed, 1 deselected" in run(tmp_path, source, "--resume")[1]
+    assert "3 deselected" in run(tmp_path, source, "--resume")[1]

@@ -41,9 +41,11 @@ class JobRun:
     # After the hooks that add markers.
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, config, items):
-        own = [item for item in items if _job_of(item) in (self.job, None) and item.nodeid not in self.passed]
-        config.hook.pytest_deselected(items=list(set(items) - set(own)))
-        items[:] = own
+        own = [item for item in items if _job_of(item) in (self.job, None)]
+        unfinished = {_unit_of(item) for item in own if item.nodeid not in self.passed}
+        pending = [item for item in own if _unit_of(item) in unfinished]
+        config.hook.pytest_deselected(items=list(set(items) - set(pending)))
+        items[:] = pending
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item):
@@ -61,6 +63,11 @@ class JobRun:
             session.exitstatus = pytest.ExitCode.OK
         if self.is_recorder and self.is_whole and session.exitstatus != pytest.ExitCode.INTERRUPTED:
             self.record.add(RUN, "passed" if session.exitstatus == pytest.ExitCode.OK else "FAILED")
+
+
+def _unit_of(item):
+    """Return the smallest part of a job that can run this test."""
+    return item.path if item.get_closest_marker("sequential") else item.nodeid
 
 
 def _job_of(item):

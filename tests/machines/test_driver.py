@@ -13,7 +13,13 @@ from tests.e2e.cluster import EXAMPLE, world
 from tests.machines.virtual_lab import VirtualLab
 from tests.support.eventually import eventually_sync
 
-pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.mark.timeout(7200)]
+pytestmark = [
+    pytest.mark.root,
+    pytest.mark.long,
+    pytest.mark.machines,
+    pytest.mark.sequential,
+    pytest.mark.timeout(7200),
+]
 
 UID = 54321
 # As on a desktop with Debian: a user with subordinate ids, and udev's permissions for /dev/net/tun.

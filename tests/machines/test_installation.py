@@ -8,7 +8,13 @@ from tests.machines import manual, mirror
 from tests.machines.manual import MACHINES, on_both
 from tests.machines.virtual_lab import virtual_lab
 
-pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.mark.timeout(7200)]
+pytestmark = [
+    pytest.mark.root,
+    pytest.mark.long,
+    pytest.mark.machines,
+    pytest.mark.sequential,
+    pytest.mark.timeout(7200),
+]
 
 DROP_FORWARDED = """nft -f - <<END
 table ip fault {

@@ -8,7 +8,13 @@ from lab.virtual.fabric import GATEWAY
 from tests.machines import manual, mirror
 from tests.machines.virtual_lab import virtual_lab
 
-pytestmark = [pytest.mark.root, pytest.mark.long, pytest.mark.machines, pytest.mark.timeout(7200)]
+pytestmark = [
+    pytest.mark.root,
+    pytest.mark.long,
+    pytest.mark.machines,
+    pytest.mark.sequential,
+    pytest.mark.timeout(7200),
+]
 
 DROP_IN = "/etc/steersman/containerd.d/crun.toml"
 CRUN = b'[plugins."io.containerd.grpc.v1.cri".containerd]\ndefault_runtime_name = "crun"\n'

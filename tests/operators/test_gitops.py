@@ -15,7 +15,7 @@ from tests.operators.gitops_images import directory_of
 from tests.support.eventually import eventually_sync
 from tests.support.lab_kubectl import kubectl_of
 
-pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.root, pytest.mark.e2e, pytest.mark.long, pytest.mark.sequential, pytest.mark.timeout(3600)]
 
 MANIFESTS = Path(__file__).with_name("gitops")
 FLUX = "--namespace=flux-system"
