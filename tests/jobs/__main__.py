@@ -4,13 +4,18 @@ import sys
 from pathlib import Path
 
 from tests.jobs.record import Record, state_of
-from tests.jobs.table import JOBS
+from tests.jobs.table import JOBS, Job
 
 ROOT = Path(__file__).resolve().parents[2]
 # These take hours, so they run after the others.
 LAST = ("operators", "machines")
+# tests/upstream runs these without pytest.
+UPSTREAM = (
+    Job("upstream", "Kubernetes' own conformance tests"),
+    Job("further", "further tests of Kubernetes' own suite"),
+)
 
-jobs = sorted(JOBS, key=lambda job: (not job.is_in_ci, job.name in LAST, job.name == LAST[-1]))
+jobs = sorted((*JOBS, *UPSTREAM), key=lambda job: (not job.is_in_ci, job.name in LAST, job.name == LAST[-1]))
 if sys.argv[1:]:
     print(*(job.name for job in jobs if job.is_in_ci == (sys.argv[1] == "ci")))
 else:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.jobs.record import RUN, Record, state_of
+from tests.jobs.record import Record, state_of
 from tests.jobs.table import BY_NAME, job_of
 
 FILTERS = ("keyword", "markexpr", "lf", "deselect", "ignore", "ignore_glob")
@@ -32,11 +32,8 @@ class JobRun:
         if config.args_source != pytest.Config.ArgsSource.ARGS:
             config.args = [str(config.rootpath / each) for each in self.job.roots]
         if self.is_recorder and self.is_whole:
-            if not config.option.resume:
-                self.record.path.unlink(missing_ok=True)
-            self.record.add(RUN, "incomplete")
-        earlier = self.record.outcomes() if config.option.resume else {}
-        self.passed = {test for test, outcome in earlier.items() if outcome == "passed"}
+            self.record.begin(resume=config.option.resume)
+        self.passed = self.record.passed() if config.option.resume else set()
 
     # After the hooks that add markers.
     @pytest.hookimpl(trylast=True)
@@ -62,7 +59,7 @@ class JobRun:
         if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and self.passed:
             session.exitstatus = pytest.ExitCode.OK
         if self.is_recorder and self.is_whole and session.exitstatus != pytest.ExitCode.INTERRUPTED:
-            self.record.add(RUN, "passed" if session.exitstatus == pytest.ExitCode.OK else "FAILED")
+            self.record.end(session.exitstatus)
 
 
 def _unit_of(item):

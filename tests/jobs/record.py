@@ -25,6 +25,15 @@ class Record:
     def __init__(self, root, state, job):
         self.path = root / "build" / "jobs" / state / f"{job}.jsonl"
 
+    def begin(self, *, resume):
+        """Note the start of a run of the whole job."""
+        if not resume:
+            self.path.unlink(missing_ok=True)
+        self.add(RUN, "incomplete")
+
+    def end(self, exit_status):
+        self.add(RUN, "FAILED" if exit_status else "passed")
+
     def add(self, test, outcome):
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a") as file:
@@ -32,6 +41,9 @@ class Record:
 
     def outcomes(self):
         return dict(map(json.loads, self.path.read_text().splitlines())) if self.path.exists() else {}
+
+    def passed(self):
+        return {test for test, outcome in self.outcomes().items() if outcome == "passed"} - {RUN}
 
     def summary(self):
         outcomes = self.outcomes()

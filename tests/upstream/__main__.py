@@ -1,21 +1,21 @@
 """Runs Kubernetes' own end-to-end tests in an offline lab. README.md says what it needs."""
 
 import argparse
-import json
 import re
 from concurrent.futures import ThreadPoolExecutor, as_completed
 
+from tests.jobs.record import Record, state_of
 from tests.upstream import selection, source, suite
 from tests.upstream.suite import Outcome
 
-RESULTS = source.BUILD / "results.json"
+ROOT = source.HERE.parents[1]
 
 
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="./dev test-upstream", description=__doc__)
     parser.add_argument("focus", nargs="?", default="", type=re.compile, help="only tests whose names match this")
     parser.add_argument("--further", action="store_true", help="the tests of selection.toml, not the conformance tests")
-    parser.add_argument("--resume", action="store_true", help="leave out the tests that passed when they last ran")
+    parser.add_argument("--resume", action="store_true", help="leave out the tests that passed with the same code")
     parser.add_argument("--parallel", type=int, default=10, metavar="N", help="tests at a time (10)")
     return parser.parse_args()
 
@@ -51,19 +51,23 @@ def main():
     names = list(filter(arguments.focus.search, selection.further() if arguments.further else selection.conformance()))
     if not names:
         raise SystemExit(f"error: no test matches {arguments.focus.pattern!r}")
-    outcomes = json.loads(RESULTS.read_text()) if RESULTS.exists() else {}
-    pending = [name for name in names if not arguments.resume or outcomes.get(name) != Outcome.PASSED]
-    # An interrupted run must not be resumed with the results of the one before.
-    outcomes = {name: outcome for name, outcome in outcomes.items() if name not in pending}
+    record = Record(ROOT, state_of(ROOT), "further" if arguments.further else "upstream")
+    is_whole = not arguments.focus.pattern
+    if is_whole:
+        record.begin(resume=arguments.resume)
+    passed = record.passed() if arguments.resume else set()
     with suite.running_lab() as lab:
-        for result in run_tests(lab, pending, arguments.parallel):
+        for result in run_tests(lab, [name for name in names if name not in passed], arguments.parallel):
             print(
                 f"{result.outcome:7} {result.duration_s:4.0f} s  {suite.log_of(result.name).stem}  {result.name}",
                 flush=True,
             )
-            outcomes[result.name] = result.outcome
-            RESULTS.write_text(json.dumps(outcomes, indent=1))
-    return report({name: outcomes[name] for name in names})
+            record.add(result.name, result.outcome)
+    outcomes = record.outcomes()
+    status = report({name: outcomes[name] for name in names})
+    if is_whole:
+        record.end(status)
+    return status
 
 
 if __name__ == "__main__":
