@@ -143,3 +143,13 @@ async def test_a_definition_of_snapshots_has_no_objects_of_its_own(
     assert readable_kind(made) is None
     await api.customresourcedefinitions.delete(made.metadata.name)
     assert served.warnings == ["volumesnapshots are built in, and stay without their definition"]
+
+
+@pytest.mark.parametrize("verb", ["create", "update", "update_status", "apply"])
+async def test_no_write_changes_the_history_of_fields(api: Api, verb: str) -> None:
+    definitions = api.customresourcedefinitions
+    wanted = await definitions.create(definition()) if verb.startswith("update") else definition()
+    wanted.status.field_history = b"unreadable"
+    options = {"field_manager": "test"} if verb == "apply" else {}
+    await getattr(definitions, verb)(wanted, **options)
+    assert (await definitions.get(wanted.metadata.name)).status.field_history == b""

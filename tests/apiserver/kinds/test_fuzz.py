@@ -30,6 +30,7 @@ def judge(kind: kinds.Kind, seed: int) -> None:
     if kind.kind == "CustomResourceDefinition":
         # Only the apiserver writes them: writers get the stored ones before any other step.
         del wild.status.protos[:], wild.status.compressed_protos[:]
+        wild.status.ClearField("field_history")
     new: Message = type(wild)()
     new.CopyFrom(wild)
     violations(prepared(wild))
