@@ -12,7 +12,12 @@ import structlog
 from hypothesis import HealthCheck, settings
 
 pytest.register_assert_rewrite("tests.support")
-pytest_plugins = ["tests.jobs.plugin", "tests.support.prerequisites", "tests.support.quarantine"]
+pytest_plugins = [
+    "tests.jobs.plugin",
+    "tests.support.prerequisites",
+    "tests.support.quarantine",
+    "tests.support.timeouts",
+]
 
 # Some tests run `steer` in their own process, where the log of an apiserver must not become part of its output.
 structlog.configure(
