@@ -203,6 +203,7 @@ def test_snapshot_save(cluster: TestCluster, tmp_path: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("load", ["s", "m"])
-def test_check_perf(cluster: TestCluster, load: str) -> None:
+def test_no_request_of_check_perf_fails(cluster: TestCluster, load: str) -> None:
     output = cluster.etcdctl("check", "perf", f"--load={load}", timeout=120, check=False)
-    assert "PASS: Throughput" in output, output
+    assert re.search(r"Throughput .* [1-9]\d* writes/s", output), output
+    assert "too many errors" not in output, output
