@@ -146,6 +146,5 @@ async def test_no_rpc_breaks(served: Served, api: Api) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.timeout(1200)
 async def test_no_rpc_breaks_for_long(api: Api) -> None:
     await hunt(api, range(3, 250))

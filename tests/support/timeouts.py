@@ -5,6 +5,15 @@ import signal
 import pytest
 import pytest_timeout
 
+# A `long` test without a limit of its own gets this multiple of the default.
+LONG_FACTOR = 4
+
+
+def pytest_itemcollected(item):
+    if item.get_closest_marker("long") and not item.get_closest_marker("timeout"):
+        default_s = pytest_timeout.get_env_settings(item.config).timeout or 0
+        item.add_marker(pytest.mark.timeout(LONG_FACTOR * default_s))
+
 
 def pytest_timeout_set_timer(item, settings):
     def interrupt(_signal, _frame):
