@@ -163,7 +163,12 @@ async def test_udp_flows_move_when_their_endpoint_is_removed(
 
 async def test_flushed_rules_are_restored(cluster: Cluster, proxy: RunningProxier, mode: Mode) -> None:
     before = await proxy.apply(service("web", CLUSTER_IP, 80), slice_of("web", ["10.244.1.5", "10.244.1.6"], 8080))
-    mode.flush(cluster.node)
+    # Otherwise netproxy may restore a chain between the commands that empty and delete it.
+    proxy.process.send_signal(signal.SIGSTOP)
+    try:
+        mode.flush(cluster.node)
+    finally:
+        proxy.process.send_signal(signal.SIGCONT)
     await proxy.wait_for_generation(before.generation + 1)
     assert names(await cluster.client.ask(CLUSTER_IP, 80, 20)).keys() == {"a", "b"}
 
