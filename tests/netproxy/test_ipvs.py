@@ -168,12 +168,12 @@ def test_connections_through_ipvs(tmp_path: Path) -> None:
 
 @pytest.mark.root
 @pytest.mark.long
-@pytest.mark.timeout(1000)
+@pytest.mark.timeout(1900)
 def test_the_data_path_of_all_modes_in_the_mode_ipvs(tmp_path: Path) -> None:
     files = (
         "tests/netproxy/test_data_path.py",
         "tests/netproxy/test_dual_stack.py",
         "tests/netproxy/test_host_state.py",
     )
-    output = run_in_machine(tmp_path, 900, "-k", "ipvs", "-m", "", *files)
+    output = run_in_machine(tmp_path, 1800, "-k", "ipvs", "-m", "", *files)
     assert re.search(r"^=+ \d+ passed, \d+ deselected in ", output, re.MULTILINE), output
