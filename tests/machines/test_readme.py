@@ -17,7 +17,7 @@ def test_dev_up_starts_a_lab_that_outlives_the_login_and_keeps_docker():
             manual.add_docker_and_ufw(lab, "control")
             manual.copy_source(lab, "control")
             # As the manual says of slow machines.
-            flags = "--patient" if "emulated" in lab.lab("status") else ""
+            flags = "--patient" if "emulated" in lab.lab("status", code=1) else ""
             said = lab.shell("control", f"cd {manual.SOURCE}; ./dev up --offline {flags}")
         assert "Hello from web-" in said
         lab.shell("control", "systemctl is-active docker")
