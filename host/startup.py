@@ -25,7 +25,7 @@ from host.plan import identities
 from host.plan.identities import IdentityFile
 from host.progress import Progress
 from host.runtime import containerd, drop_ins
-from host.services import http_proxy, manager, readiness
+from host.services import http_proxy, manager, readiness, unapplied
 from host.services.manager import ServiceManager
 from host.services.pods import PodServices
 from host.services.workloads import ROLE_LABEL
@@ -105,12 +105,15 @@ def start_services(chosen: MachineSettings, progress: Progress) -> list[str]:
     if chosen.is_control_plane:
         refresh_certificates(chosen, datetime.now(UTC))
     machine = chosen.machine
-    has_new_credentials = _write_files(chosen)
+    _write_files(chosen)
+    runtime_files = (containerd.configuration_file(machine), containerd.environment_file(machine))
     services = service_manager(chosen)
     with progress.step(f"starting the services with {services.name}"):
         changed = services.apply([*chosen.control_programs, *chosen.node_programs], log_level=chosen.cluster.log_level)
-        if has_new_credentials and "containerd" not in changed:
+        if unapplied.is_marked(*runtime_files) and "containerd" not in changed:
             services.restart("containerd")
+            changed.append("containerd")
+        unapplied.clear(*runtime_files)
     with progress.step("importing images"):
         readiness.import_images(machine, Deadline(START_DEADLINE_S), crash_check(services))
         # After a power failure, units, certificates and images would be empty files, and the machine stay off.
@@ -132,8 +135,8 @@ def wait_for_node(chosen: MachineSettings, progress: Progress, runner: asyncio.R
                 settings.MEMBER_MARKER.touch()
 
 
-def _write_files(chosen: MachineSettings) -> bool:
-    """Write the configuration of all services; return whether a running containerd has to be restarted."""
+def _write_files(chosen: MachineSettings) -> None:
+    """Write the configuration of all services."""
     machine = chosen.machine
     for folder in (machine.home, machine.logs, SOCKETS):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -143,14 +146,14 @@ def _write_files(chosen: MachineSettings) -> bool:
     settings.write(chosen)
     # An invalid file must be refused before either is applied.
     http_proxy.read()
-    has_changed = containerd.configure(
+    containerd.configure(
         machine,
         lower_oom_score=containerd.may_lower_oom_score(),
         registries=registries.read(REGISTRIES) if REGISTRIES.exists() else Registries(),
         state=containerd.STATE,
         overrides=drop_ins.read(),
     )
-    return http_proxy.write_environment(containerd.environment_file(machine), chosen.internal_hosts) or has_changed
+    http_proxy.write_environment(containerd.environment_file(machine), chosen.internal_hosts)
 
 
 async def wait_for_apiserver(chosen: MachineSettings, services: ServiceManager) -> None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import socket
 from dataclasses import replace
+from pathlib import Path
 
 from steersman.server.pki import write_private
 
@@ -20,6 +21,7 @@ from component_base.registries import Registries, Tls
 from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
 from host.plan.common_flags import python, tls
+from host.services import unapplied
 from host.services.program import Program
 from lab.layout import Lab
 
@@ -59,13 +61,19 @@ def configuration(lab: Lab) -> str:
     )
 
 
+def cache_file(lab: Lab) -> Path:
+    """Return the file with the mirrors and credentials that the cache uses."""
+    return lab.registry / "registries.yaml"
+
+
 def write_files(lab: Lab, settings: ClusterSettings) -> bool:
     """Write the configuration files of the registry; return whether a running cache has to be restarted."""
     lab.registry.mkdir(exist_ok=True)
     (lab.registry / "config.yaml").write_text(configuration(lab))
-    path = lab.registry / "registries.yaml"
+    path = cache_file(lab)
     if path.exists() and path.read_text() == settings.registries:
         return False
+    unapplied.mark(path)
     write_private(path, settings.registries.encode())
     return True
 
@@ -87,7 +95,7 @@ def cache_programs(lab: Lab, settings: ClusterSettings) -> list[Program]:
         f"--bind-address={lab.control.address}:{CACHE_PORT}",
         f"--data-dir={lab.registry / 'cache'}",
         f"--pushed-images={lab.registry / 'pushed'}",
-        f"--registries={lab.registry / 'registries.yaml'}",
+        f"--registries={cache_file(lab)}",
         *tls(lab.pki / f"{CACHE}.pem", lab.pki / "ca.crt"),
     )
     # No node waits for it while the cluster starts.

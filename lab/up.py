@@ -17,7 +17,7 @@ from host.machine import Machine
 from host.plan.cluster_settings import ClusterSettings
 from host.progress import Progress
 from host.runtime import containerd
-from host.services import supervisor
+from host.services import supervisor, unapplied
 from host.services.program import Program
 from lab import certificates, first_release, gateway, network, registry, services, state_file, uplink
 from lab.layout import Lab
@@ -106,8 +106,6 @@ class _Start:
         self._since = datetime.now(UTC).replace(microsecond=0)
         self._is_upgrade = any(map(services.is_of_other_build, lab.machines))
         self._proxies = uplink.proxies(os.environ)
-        # By machine, the services whose configuration files have changed.
-        self._reconfigured: dict[str, list[str]] = {machine.name: [] for machine in lab.machines}
         self._unlinked: set[str] = set()
         self._started: list[Machine] = []
         self._updates: list[supervisor.Update] = []
@@ -140,13 +138,20 @@ class _Start:
             (machine.home / "resolv.conf").write_text(resolver)
         for node in lab.nodes:
             given = registry.of_node(lab, node, settings)
-            if containerd.configure(node, lower_oom_score=lower_oom_score, registries=given):
-                self._reconfigured[node.name].append("containerd")
+            containerd.configure(node, lower_oom_score=lower_oom_score, registries=given)
             services.configure(node, services.node_programs(lab, node, settings), settings)
         for control in lab.controls:
             services.configure(control, services.control_programs(lab, control, settings), settings)
-        if settings.registry_port and registry.write_files(lab, settings):
-            self._reconfigured[lab.control.name].append(registry.CACHE)
+        if settings.registry_port:
+            registry.write_files(lab, settings)
+
+    def _files_of(self, machine: Machine) -> dict[str, Path]:
+        """Return the configuration files that the services of a machine read only at their start, by service."""
+        if machine in self._lab.nodes:
+            return {"containerd": containerd.configuration_file(machine)}
+        if machine == self._lab.control and self._settings.registry_port:
+            return {registry.CACHE: registry.cache_file(self._lab)}
+        return {}
 
     def find_changes(self, wanted: Sequence[Machine]) -> Changes:
         """Find the machines to start and the services to restart. A machine that had lost its link is ended."""
@@ -156,7 +161,8 @@ class _Start:
                 process_tree.end(machine, grace_s=END_GRACE_S)
         running = [machine for machine in lab.machines if supervisor.is_running(machine)]
         for machine in running:
-            changed = self._reconfigured[machine.name] + supervisor.stopped_services(machine)
+            changed = [service for service, file in self._files_of(machine).items() if unapplied.is_marked(file)]
+            changed += supervisor.stopped_services(machine)
             if update := supervisor.read_changes(machine, changed):
                 self._updates.append(update)
         self._started = [machine for machine in wanted if machine not in running]
@@ -208,6 +214,7 @@ class _Start:
     def switch_on(self, launcher: process_tree.Launcher) -> None:
         for machine in self._started:
             process_tree.end(machine, grace_s=0)
+            unapplied.clear(*self._files_of(machine).values())
             if machine != self._lab.control:
                 # A power cut disconnects a machine.
                 network.set_cable(self._lab, machine, is_plugged=True)
@@ -216,6 +223,7 @@ class _Start:
     def restart_changed_services(self, changes: Changes) -> None:
         for update in self._updates:
             supervisor.restart(update)
+            unapplied.clear(*self._files_of(update.machine).values())
             if self._is_upgrade and update.machine in self._lab.controls and not changes.missing_controls:
                 # The other control planes serve meanwhile.
                 self._runner.run(readiness.all_ready(self._lab, [update.machine], self._since))

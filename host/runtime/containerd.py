@@ -31,6 +31,7 @@ from host.plan.node import Runtime
 from host.runtime import archives, drop_ins, images, snapshotter, toml_settings, trial
 from host.runtime.drop_ins import Override
 from host.runtime.toml_settings import Values
+from host.services import unapplied
 from host.subprocesses import CommandFailed, run
 
 CNI_BINARIES = Path("/usr/lib/cni")
@@ -118,6 +119,11 @@ def installed(node: Machine) -> Runtime:
     return Runtime(program(), cni_directory(), runtime, variables if os.access(variables, os.F_OK) else None)
 
 
+def configuration_file(node: Machine) -> Path:
+    """Return the file that `configure` writes."""
+    return node.home / "containerd.toml"
+
+
 def environment_file(node: Machine) -> Path:
     """Return the file with the variables of a node's containerd, which exists if it has any."""
     return node.home / "containerd.env"
@@ -176,7 +182,7 @@ def configure(
     Raises:
         DropInError: an override is invalid. Nothing has been written.
     """
-    path = node.home / "containerd.toml"
+    path = configuration_file(node)
     text = configuration(
         node,
         lower_oom_score=lower_oom_score,
@@ -192,6 +198,7 @@ def configure(
         drop_ins.check(program(), own, overrides)
     write_registries(node, registries)
     if has_changed:
+        unapplied.mark(path)
         write_private(path, text.encode())
     return has_changed
 

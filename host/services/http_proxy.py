@@ -11,6 +11,7 @@ from steersman._base import atomic_file
 from steersman.server.pki import write_private
 
 from host.errors import ClusterError
+from host.services import unapplied
 
 FILE = Path("/etc/steersman/proxy.env")
 PROXIES = ("HTTP_PROXY", "HTTPS_PROXY")
@@ -106,6 +107,7 @@ def write_environment(target: Path, cluster: Iterable[str], file: Path = FILE) -
     text = _render(variables(read(file), cluster))
     if text == (target.read_text() if target.exists() else ""):
         return False
+    unapplied.mark(target)
     if text:
         write_private(target, text.encode())
     else:

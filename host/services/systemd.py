@@ -13,6 +13,7 @@ from pathlib import Path
 from steersman._base import atomic_file
 from typing_extensions import override
 
+from host.services import unapplied
 from host.services.manager import ServiceManager
 from host.services.program import Program, ProgramState, in_stop_order
 from host.subprocesses import run
@@ -105,14 +106,17 @@ class Systemd(ServiceManager):
     def apply(self, programs: Sequence[Program], *, log_level: str) -> list[str]:
         wanted = {f"{PREFIX}{each.name}.service": unit(each, log_level) for each in programs}
         known = {path.name: path.read_text() for path in self._units.glob(f"{PREFIX}*.service")}
-        changed = [name for name, text in wanted.items() if known.get(name) != text]
+        changed = [
+            name for name, text in wanted.items() if known.get(name) != text or unapplied.is_marked(self._units / name)
+        ]
         gone = sorted(known.keys() - wanted.keys())
         if gone:
             run("systemctl", "disable", "--now", *gone)
-        for name in gone:
-            (self._units / name).unlink()
+        self._delete(gone)
         self._write_guard()
         for name in changed:
+            if name in known:
+                unapplied.mark(self._units / name)
             atomic_file.write(self._units / name, wanted[name])
         atomic_file.write(self._units / TARGET, _TARGET)
         announce = f"{sys.executable} -m nodeagent.node.shutdown {self._shutdown_file}"
@@ -130,8 +134,14 @@ class Systemd(ServiceManager):
             run("systemctl", "stop", f"{PREFIX}{service}.service")
         if started:
             run("systemctl", "restart", *started)
+        unapplied.clear(*(self._units / name for name in changed))
         run("systemctl", "start", TARGET, PODS)
         return [name.removeprefix(PREFIX).removesuffix(".service") for name in (*gone, *started)]
+
+    def _delete(self, names: Sequence[str]) -> None:
+        for name in names:
+            unapplied.clear(self._units / name)
+            (self._units / name).unlink()
 
     def _write_guard(self) -> None:
         text = f"[Service]\nExecStartPre=:{' '.join(map(quote, self._guard))}\n"
@@ -172,8 +182,7 @@ class Systemd(ServiceManager):
         names += [name for name in (TARGET, PODS) if (self._units / name).exists()]
         if names:
             run("systemctl", "disable", "--quiet", "--now", *names)
-        for name in names:
-            (self._units / name).unlink()
+        self._delete(names)
         self._guard_file.unlink(missing_ok=True)
         with suppress(OSError):
             self._guard_file.parent.rmdir()

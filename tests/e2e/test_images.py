@@ -101,7 +101,10 @@ def test_images_come_from_a_mirror_with_credentials(here: Computer, port: str) -
             }
         )
     )
-    changed = here.steer(*up, "--registries", str(config))
+    # This attempt writes them, and fails before it restarts a service.
+    failed = here.steer(*up, "--registries", str(config), "--listen", "192.0.2.99:6443")
+    assert "is not an address of this computer" in failed.err
+    changed = here.steer(*up, "--registries", str(config), "--listen", "off")
     assert changed.code == 0, changed.err
     if port != "0":
         wait_for_cache(here)

@@ -93,6 +93,15 @@ def test_a_broken_drop_in_stops_no_service(machine, command):
     assert sh(machine, processes) == before
 
 
+def test_a_change_reaches_containerd_although_the_first_attempt_failed(machine):
+    file = "/var/lib/steersman/machine/supervisor.conf"
+    sh(machine, "echo HTTPS_PROXY=eve:later@127.0.0.1:3128 >/etc/steersman/proxy.env")
+    sh(machine, f"mount --bind -o ro {file} {file}; trap 'umount {file}' EXIT; steer start", code=1)
+    assert "started containerd" in sh(machine, "steer start")
+    pull(machine, "retried", "eve:later")
+    assert "already running" in sh(machine, "steer start")
+
+
 def test_a_restart_applies_another_proxy_and_keeps_the_runtime_and_the_snapshotter(machine):
     sh(machine, "echo HTTPS_PROXY=bob:new@127.0.0.1:3128 >/etc/steersman/proxy.env; steer restart")
     pull(machine, "second", "bob:new")

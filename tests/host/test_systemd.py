@@ -13,6 +13,16 @@ from host.services.program import Program
 from host.services.systemd import TARGET, quote, unit
 from host.settings import MachineSettings
 from tests.support.prerequisites import need
+from tests.support.uml.debian import DebianMachine
+
+APPLY = """
+import sys
+from pathlib import Path
+from host.services.program import Program
+from host.services.systemd import Systemd
+program = Program("sleeper", ["/bin/sh", "-c", "while sleep 999; do :; done", sys.argv[1]])
+print("restarted", Systemd(Path("/run/ending")).apply([program], log_level="info"))
+"""
 
 
 def test_a_unit_has_the_command_line_word_by_word() -> None:
@@ -47,3 +57,26 @@ def test_the_services_that_a_cluster_cannot_lose_are_protected_from_the_oom_kill
 
 def test_the_watchdog_of_fenced_pods_is_not_killed_with_the_agent() -> None:
     assert "\nKillMode=process\n" in unit(Program("nodeagent", ["agent"]), "info")
+
+
+@pytest.mark.root
+@pytest.mark.e2e
+@pytest.mark.long
+def test_a_changed_unit_is_restarted_although_the_first_attempt_was_killed(tmp_path: Path) -> None:
+    said = DebianMachine(tmp_path / "machine").run(
+        f"""
+        set -e
+        apply() {{ {sys.executable} -c '{APPLY}' $1; }}
+        mkdir /killer
+        printf '#!/bin/sh\\nkill -9 $PPID' >/killer/systemctl
+        chmod +x /killer/systemctl
+        apply old
+        (PATH=/killer; apply new) || echo "status $?"
+        apply new
+        echo argument $(tr '\\0' '\\n' </proc/$(systemctl show -P MainPID steersman-sleeper)/cmdline | sed -n 4p)
+        apply new
+        """,
+        300,
+    )
+    assert "status 137" in said and "argument new" in said
+    assert said.count("restarted []") == 1
