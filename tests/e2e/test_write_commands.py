@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -39,6 +40,17 @@ def test_run_attaches_to_an_image_like_a_local_command(cluster: World) -> None:
     assert (typed.code, typed.out) == (4, "42\n"), typed
     names = [pod["metadata"]["name"] for pod in cluster.items("pods", "-l", "run")]
     assert not names
+
+
+def test_run_fails_if_its_pod_is_deleted_before_it_has_an_exit_code(cluster: World) -> None:
+    script = "read word; echo $word; sleep 600"
+    words = ("run", "-i", "lost", "--image", IMAGE, "--restart=Never", "--", "sh", "-c", script)
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(cluster.run, *words, stdin="attached\n")
+        eventually_sync(lambda: "attached" in cluster.run("logs", "lost").out, 60)
+        cluster.steer("delete", "pod", "lost", "--force", "--grace-period=0")
+    done = running.result()
+    assert done.code == 1 and "has no exit code" in done.err, done
 
 
 def test_files_are_copied_into_and_out_of_a_container(cluster: World, folder: Path) -> None:

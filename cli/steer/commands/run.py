@@ -186,8 +186,15 @@ async def _attached(api: Api, pod: Pod, *, stdin: bool, tty: bool, restart: str,
     await attach_terminal(api, there, container, stdin=stdin, tty=tty and sys.stdin.isatty())
     if restart == "Always":
         return 0
-    code = await exit_code(api, namespace, name, container, END_S)
-    return code or 0
+    if stdin and not pod.spec.containers[0].stdin_once:
+        # With --leave-stdin-open, the container may keep running.
+        return await exit_code(api, namespace, name, container, END_S) or 0
+    code = await exit_code(api, namespace, name, container, max(END_S, limit_s))
+    if code is None:
+        raise CommandError(
+            f"pod/{name} has no exit code: it was deleted, or its end was not reported (see steer why pod/{name})"
+        )
+    return code
 
 
 async def _remove(api: Api, objects: list[Pod | Service], *, quiet: bool) -> None:
