@@ -11,6 +11,7 @@ from typing import Any
 
 import click
 from steersman import kinds
+from steersman.apps.v1 import Deployment
 from steersman.client import connect
 from steersman.config import Context
 
@@ -61,14 +62,12 @@ async def apply(context: Context, manifest: Path = MANIFEST) -> Example:
         service = next(obj for obj in applied if type(obj).__name__ == "Service")
         name, namespace = deployment.metadata.name, deployment.metadata.namespace
 
-        async def available() -> None:
-            async for event in api.deployments.watch(namespace=namespace, name=name):
-                if event.object is not None and event.object.status.available_replicas >= deployment.spec.replicas:
-                    return
+        def is_available(found: Deployment | None) -> bool:
+            return found is not None and found.status.available_replicas >= found.spec.replicas
 
         deadline = Deadline(READY_DEADLINE_S)
         try:
-            await wait_for(available(), deadline)
+            await wait_for(api.deployments.wait(name, is_available, namespace=namespace), deadline)
         except TimeoutError as error:
             raise LabFailed(
                 f"the example's pods are not ready within {deadline.waited_s:.0f} s: steer describe pods"

@@ -24,10 +24,10 @@ async def address(api: Api) -> str:
             obj.spec.type = "LoadBalancer"
         await api.resource(type(obj)).apply(obj, field_manager="demo", force=True)
     await api.deployments.wait("web", until.condition("Available"), namespace="default", timeout_s=DEADLINE_S)
-    async for event in api.services.watch(namespace="default", name="web"):
-        if event.object is not None and event.object.status.load_balancer.ingress:
-            return str(event.object.status.load_balancer.ingress[0].ip)
-    raise AssertionError("a watch does not end")
+    service = await api.services.wait(
+        "web", lambda found: bool(found and found.status.load_balancer.ingress), namespace="default"
+    )
+    return str(service.status.load_balancer.ingress[0].ip)
 
 
 async def main() -> None:

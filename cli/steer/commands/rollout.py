@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -131,7 +132,8 @@ def status(ctx: click.Context, /, watch: bool, timeout: float, revision: int, **
                     obj = await _next(api, target, obj.metadata.resource_version)
                 except (errors.Unavailable, errors.Expired, errors.Exhausted):
                     await asyncio.sleep(PAUSE_S)
-                    obj = await target.fetch(api)
+                    with suppress(errors.Unavailable):
+                        obj = await target.fetch(api)
         finally:
             line.clear()
 

@@ -119,11 +119,13 @@ async def _reached(api: Api, target: Target, replicas: int, timeout_s: float) ->
     Raises:
         CommandError: it does not within `timeout_s` seconds.
     """
+    from steer.wait.resuming_watch import watch_resuming
+
     progress = ProgressLine()
     there = "?"
     try:
         async with asyncio.timeout(timeout_s):
-            watch = api.resource(target.kind).watch(namespace=target.namespace, name=target.name)
+            watch = watch_resuming(api.resource(target.kind), namespace=target.namespace, name=target.name)
             async for event in watch:
                 if event.object is None:
                     continue

@@ -58,8 +58,12 @@ async def find_pods(api: Api, what: str) -> list[Pod]:
 
 async def _first_pod(api: Api, selector: str, timeout_s: float) -> list[Pod]:
     """Wait for a running pod that matches; return none after the timeout."""
+    from steer.wait.resuming_watch import watch_resuming
+
     with suppress(TimeoutError):
-        watch = api.pods.watch(namespace=api.namespace, label_selector=selector, field_selector="status.phase=Running")
+        watch = watch_resuming(
+            api.pods, namespace=api.namespace, label_selector=selector, field_selector="status.phase=Running"
+        )
         async with asyncio.timeout(timeout_s), aclosing(watch):
             async for event in watch:
                 if event.object is not None:

@@ -49,11 +49,13 @@ async def wait_started(api: Api, namespace: str, name: str, container: str, time
     Raises:
         CommandError: it does not start within `timeout_s` seconds, cannot start, or the pod is deleted.
     """
+    from steer.wait.resuming_watch import watch_resuming
+
     progress, why = ProgressLine(), "waiting for its node"
     try:
         async with asyncio.timeout(timeout_s):
-            async for event in api.pods.watch(namespace=namespace, name=name):
-                pod = event.object
+            async for event in watch_resuming(api.pods, namespace=namespace, name=name):
+                pod: Pod | None = event.object
                 if event.type == DELETED:
                     raise CommandError(f"pod/{name} was deleted")
                 if pod is None:
@@ -107,15 +109,19 @@ async def attach_terminal(api: Api, pod: Pod, container: str, *, stdin: bool, tt
 
 
 async def exit_code(api: Api, namespace: str, name: str, container: str, timeout_s: float) -> int | None:
-    """Return a container's exit code; None if it is not reported within `timeout_s`."""
+    """Return a container's exit code; None if its pod is deleted, or it is not reported within `timeout_s`."""
+    from steersman.until import WaitTimeout
+
+    def code_in(pod: Pod) -> int | None:
+        status = status_of(pod, container)
+        if status is None or not status.state.HasField("terminated"):
+            return None
+        return int(status.state.terminated.exit_code)
+
+    def is_decided(pod: Pod | None) -> bool:
+        return pod is None or code_in(pod) is not None
+
     try:
-        async with asyncio.timeout(timeout_s):
-            async for event in api.pods.watch(namespace=namespace, name=name):
-                if event.type == DELETED:
-                    return None
-                status = status_of(event.object, container) if event.object is not None else None
-                if status is not None and status.state.HasField("terminated"):
-                    return int(status.state.terminated.exit_code)
-    except TimeoutError:
-        pass
-    return None
+        return code_in(await api.pods.wait(name, is_decided, namespace=namespace, timeout_s=timeout_s))
+    except WaitTimeout:
+        return None

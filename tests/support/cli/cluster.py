@@ -9,7 +9,9 @@ import os
 import subprocess
 import sys
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, TypeVar
@@ -42,6 +44,7 @@ class Cluster:
         self.config = folder / "config"
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="apiserver", daemon=True)
+        self._storage = MemoryStorage()
         self.authority: Authority
         self._apiserver: Apiserver
 
@@ -55,7 +58,7 @@ class Cluster:
             folder, "apiserver", self.authority, "kube-apiserver", groups=["system:masters"], hosts=names, now=now
         )
         tls = TLSFiles(folder / "apiserver.pem", folder / "apiserver.pem", folder / "ca.crt")
-        settings = ApiserverSettings(
+        self._settings = ApiserverSettings(
             addresses=["localhost:0"],
             tls=tls,
             ranges=ServiceRange(("10.96.0.0/16",), 30000, 30100),
@@ -63,15 +66,23 @@ class Cluster:
             tokens=TokenSettings(signing_key=folder / "sa.key"),
         )
         self._thread.start()
-
-        async def begin() -> Apiserver:
-            made = Apiserver(settings, MemoryStorage(), node_channel=node_channels(tls))
-            await made.start()
-            await made.ready()
-            return made
-
-        self._apiserver = self.inside(begin())
+        self.inside(self._serve(self._settings))
         config.save(self.config, self.context("admin", "system:masters"))
+
+    async def _serve(self, settings: ApiserverSettings) -> None:
+        self._apiserver = Apiserver(settings, self._storage, node_channel=node_channels(settings.tls))
+        await self._apiserver.start()
+        await self._apiserver.ready()
+
+    @contextmanager
+    def outage(self) -> Iterator[None]:
+        """Stop the apiserver, and start it at the same address after the block."""
+        settings = replace(self._settings, addresses=[self.server])
+        self.inside(self._apiserver.stop(grace_s=0))
+        try:
+            yield
+        finally:
+            self.inside(self._serve(settings))
 
     def stop(self) -> None:
         self.inside(self._apiserver.stop(grace_s=0))
