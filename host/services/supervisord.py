@@ -83,8 +83,20 @@ def _drop_record(handler: Any) -> None:
 _report_error = loggers.Handler.handleError
 
 
+def _leave_login() -> None:
+    """Unset the variables that lead into the directory of a login, which a logout deletes and a lab's machines lack.
+
+    containerd writes its AppArmor profile there, and could not start any container.
+    """
+    for name in ("XDG_RUNTIME_DIR", "DBUS_SESSION_BUS_ADDRESS"):
+        os.environ.pop(name, None)
+    if os.environ.get("TMPDIR", "").startswith("/run/user/"):
+        del os.environ["TMPDIR"]
+
+
 def main() -> None:
     """Run supervisord with the arguments of the command line."""
+    _leave_login()
     loggers.Handler.handleError = _drop_record
     poller.Poller = PromptPoller
     ForkingOptions.usual_oom_score_adj = oom_score.read()

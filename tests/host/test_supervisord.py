@@ -54,6 +54,20 @@ def test_a_service_gets_its_own_oom_score_and_others_the_usual_one(tmp_path: Pat
 
 
 @pytest.mark.root
+def test_services_do_not_depend_on_the_directory_of_the_login(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("XDG_RUNTIME_DIR", "DBUS_SESSION_BUS_ADDRESS", "TMPDIR"):
+        monkeypatch.setenv(name, "/run/user/54321")
+    machine = Machine("login", IPv4Address("127.0.0.1"), tmp_path)
+    services = supervisor.Supervisor(machine)
+    services.apply([Program("counts", ["sh", "-c", "env | grep -c user/54321; exec catatonit -P"])], log_level="info")
+    try:
+        assert eventually_sync(lambda: services.last_words("counts"), 30) == "0"
+    finally:
+        supervisor._call(machine, "supervisor.shutdown")
+        eventually_sync(lambda: not (tmp_path / "supervisord.pid").exists(), 30)
+
+
+@pytest.mark.root
 def test_changed_services_stop_before_those_that_they_report_to(tmp_path: Path) -> None:
     machine = Machine("order", IPv4Address("127.0.0.1"), tmp_path)
     names = ("store", "apiserver", "controllers", "containerd", "nodeagent")
