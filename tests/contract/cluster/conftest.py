@@ -110,6 +110,7 @@ def local(stack, driver):
     content = {"name": made.name, "driver": driver, "nodes": 1, "init": {}}
     if driver == "qemu":
         content |= {"offline": True, "packages": ["etcd-server"]}
+        return cluster, content, made.lab.control.namespace, GATEWAY
     return cluster, content, f"{made.lab.namespace_prefix}fabric", GATEWAY
 
 
