@@ -79,7 +79,7 @@ class ClientConnection(Http2Connection["ClientCall"]):
     def connection_lost(self, exc: Exception | None) -> None:
         if not self.ready.done():
             self.ready.set_exception(exc or ConnectionResetError("the server closed the connection"))
-            # Nobody awaits it after a timeout of the handshake, and asyncio would log the error.
+            # The future is not awaited after a timeout of the handshake, and asyncio would log its error.
             self.ready.exception()
         super().connection_lost(exc)
         self._on_lost(self)
