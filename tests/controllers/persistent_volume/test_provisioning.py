@@ -203,7 +203,9 @@ async def test_secrets_of_the_class_reach_the_driver(node_api: Api, add_node: Ad
     await node_api.persistentvolumeclaims.delete("data")
     await eventually(lambda: not driver.volumes)
     requests: list[Any] = [each for each in driver.calls if hasattr(each, "secrets")]
-    assert [dict(each.secrets) for each in requests] == [{"key": "hidden"}] * 2
+    # CSI's calls are idempotent, and the controller may repeat them.
+    assert {type(each) for each in requests} == {csi.CreateVolumeRequest, csi.DeleteVolumeRequest}
+    assert all(each.secrets == {"key": "hidden"} for each in requests)
 
 
 async def test_a_clone_is_made_where_its_source_is(node_api: Api, add_node: AddNode) -> None:
